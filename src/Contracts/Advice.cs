@@ -43,7 +43,5 @@ static class Advice
 
     public static string EnableAutostart(string guest) => $"'virsh autostart {Shell.Word(guest)}'";
 
-    public static string DisableAutostart(string guest) => $"'virsh autostart {Shell.Word(guest)} --disable'";
-
     public static string SetGenerationId(string guest, Guid uuid) => $"'virt-xml {Shell.Word(guest)} --edit --metadata genid={uuid}'";
 }

@@ -3,7 +3,8 @@ namespace OvirtSpm.Contracts;
 /// <summary>A libvirt guest whose definition and firmware state are stored in the domain.</summary>
 /// <param name="Volume">Its guest volume.</param>
 /// <param name="State">
-/// <c>running</c>, <c>stopped</c>, <c>interrupted</c> (its host failed while it ran), <c>moving</c> or <c>damaged</c>.
+/// <c>running</c>, <c>stopped</c>, <c>stopping</c>, <c>interrupted</c> (it should run, and is or may be down), <c>moving</c> or
+/// <c>damaged</c>.
 /// </param>
 /// <param name="Host">The host that runs it, or ran it last.</param>
 /// <param name="Revision">Changes with the definition.</param>
@@ -13,10 +14,27 @@ public sealed record DefinitionReply(
 {
     public const string Running = "running", Stopped = "stopped", Interrupted = "interrupted", Moving = "moving", Damaged = "damaged";
 
-    /// <summary>Whether libvirt starts it at the boot of <see cref="Host"/>. Null if that is unknown.</summary>
+    public const string Stopping = "stopping";
+
+    /// <summary><c>running</c> or <c>stopped</c>: what the guest should be doing.</summary>
+    public string? Wanted { get; init; }
+
+    /// <summary>How the last run of a wanted guest has ended: <c>crashed</c>, <c>with-host</c>, <c>saved</c> or <c>unknown</c>.</summary>
+    public string? Down { get; init; }
+
+    /// <summary>In the list: what has happened to a guest that is not as it is wanted.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>Whether it starts at the boot of <see cref="Host"/>.</summary>
     public bool? Autostart { get; init; }
 
-    /// <summary>True if the SPM restarts it after a failure of its host, and otherwise null.</summary>
+    /// <inheritdoc cref="GuestSettingsRequest.Order"/>
+    public int? Order { get; init; }
+
+    /// <summary>The hosts on which the pool may start it; null for all.</summary>
+    public IReadOnlyList<string>? Hosts { get; init; }
+
+    /// <summary>True if the SPM keeps it running, and otherwise null.</summary>
     public bool? Restart { get; init; }
 
     /// <summary>What the user should know about the request's result.</summary>
@@ -108,13 +126,13 @@ public enum DefinitionAction
     /// <summary>Fails if a restart or an autostart must not attach the guest's disks.</summary>
     CheckStart,
 
-    /// <summary>Forgets the attempts to restart the guest.</summary>
+    /// <summary>Forgets the attempts to restart the guest. Only version 1.4.0 sends it.</summary>
     ResetAttempts,
 
     /// <summary>Lists the other hosts that have the XML's disks in this domain, after an attempt to fence one if that is ordered.</summary>
     Holders,
 
-    /// <summary>Lists the hosts that renew their host ids in this domain.</summary>
+    /// <summary>Lists the hosts that renew their host ids in this domain, and those that are fenced or confirmed dead.</summary>
     Renewing,
 }
 
@@ -161,6 +179,9 @@ public sealed record DefinitionStepReply(
     public bool? RanLast { get; init; }
 
     public IReadOnlyList<DiskHolder>? Holders { get; init; }
+
+    /// <summary>The hosts that are fenced or confirmed dead.</summary>
+    public IReadOnlyList<string>? Gone { get; init; }
 }
 
 /// <param name="Host">The host that runs the guest, or ran it last.</param>

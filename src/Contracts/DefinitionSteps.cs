@@ -27,8 +27,6 @@ public sealed class DefinitionSteps(Func<DefinitionStep, Task<DefinitionStepRepl
 
     public Task CheckStartAsync(Guid guest) => send(new(DefinitionAction.CheckStart, $"{guest}"));
 
-    public Task ResetAttemptsAsync(Guid guest) => send(new(DefinitionAction.ResetAttempts, $"{guest}"));
-
     /// <returns>Null if the guest is not registered.</returns>
     public async Task<DefinitionReply?> BeginAsync(Guid guest, string xml) =>
         (await send(new(DefinitionAction.Begin, $"{guest}", xml))).Guest;
@@ -95,8 +93,12 @@ public sealed class DefinitionSteps(Func<DefinitionStep, Task<DefinitionStepRepl
     public async Task<IReadOnlyList<DiskHolder>> HoldersAsync(string xml, FenceOrder? fence) =>
         (await send(new(DefinitionAction.Holders, "", xml) { Fence = fence })).Holders ?? [];
 
-    /// <returns>The names of the hosts.</returns>
-    public async Task<IReadOnlyList<string>> RenewingAsync() => (await send(new(DefinitionAction.Renewing, ""))).Names ?? [];
+    /// <returns>The names of the hosts that renew, and of those that are fenced or confirmed dead.</returns>
+    public async Task<(IReadOnlyList<string> Renewing, IReadOnlyList<string> Gone)> RenewingAsync()
+    {
+        var reply = await send(new(DefinitionAction.Renewing, ""));
+        return (reply.Names ?? [], reply.Gone ?? []);
+    }
 
     async Task<DefinitionReply> GuestAsync(DefinitionStep step) => (await send(step)).Guest!;
 }

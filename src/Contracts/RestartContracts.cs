@@ -1,12 +1,15 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>The SPM asks a host to start a marked guest in place of a run that has failed.</summary>
-/// <param name="Run">The id of that run. H19: nothing is started unless it is still the guest's open run.</param>
+/// <summary>The SPM asks a host to start a guest that should run, in place of a run that has failed or ended.</summary>
+/// <param name="Run">The id of that run. H19: nothing is started unless it is still the guest's last run.</param>
 /// <param name="Host">The host of that run.</param>
 public sealed record RestartRequest(Guid Run, string Host)
 {
-    /// <summary>H23: only asks the guest's last host whether the guest runs there, or was stopped or saved.</summary>
+    /// <summary>H29: only asks the guest's last host whether the guest runs there, or was stopped or saved.</summary>
     public bool OnlyChecks { get; init; }
+
+    /// <summary>H29: the failure is not proven yet, so the guest is only admitted, and its holders are reported or fenced.</summary>
+    public bool OnlyFindsHolders { get; init; }
 
     /// <summary>H20: the host that may be fenced if the guest is admitted and that host has its disks.</summary>
     public FenceOrder? Fence { get; init; }
@@ -28,7 +31,7 @@ public enum RestartOutcome
     /// <summary>No host can start the guest yet. This is not an attempt.</summary>
     Waits,
 
-    /// <summary>The start has failed, and counts as an attempt.</summary>
+    /// <summary>The start has failed on this host. This is not an attempt either.</summary>
     Failed,
 }
 
@@ -51,6 +54,17 @@ public sealed record DiskHolder(string Host, Guid Domain)
 /// <param name="Objection">Why the host receives no guest; null if it does.</param>
 public sealed record RestartRoomReply(long FreeBytes, string? Objection = null)
 {
-    /// <summary>Whether the host could fence the SPM's host as its successor. Null if that is unknown, or needs no fence.</summary>
+    /// <summary>Whether the host could fence the SPM's host as its successor.</summary>
     public bool? CanFenceSpm { get; init; }
+
+    /// <summary>Why it could not.</summary>
+    public string? FenceProblem { get; init; }
+
+    public bool? IsInMaintenance { get; init; }
+
+    /// <summary>Like <see cref="FreeBytes"/>, for guests with huge pages.</summary>
+    public long? FreeHugeBytes { get; init; }
+
+    /// <summary>Why the host could not start a marked guest, by the guest's UUID.</summary>
+    public IReadOnlyDictionary<Guid, string>? Unfit { get; init; }
 }

@@ -68,7 +68,7 @@ static class NodeProblems
         {
             var paused = report.Warnings.Where(one => one.Code == ProblemCode.GuestPaused).ToList();
             var hasSameCause = warning.Cause is not null && paused.Exists(one => one.Cause == warning.Cause);
-            var hasSameVolumes = warning.Volumes is [_, ..] volumes && !volumes.Except(paused.SelectMany(one => one.Volumes!)).Any();
+            var hasSameVolumes = warning.Volumes is [_, ..] volumes && !volumes.Except(paused.SelectMany(one => one.Volumes ?? [])).Any();
             return hasSameCause || hasSameVolumes;
         }
         var other = pool.Hosts.FirstOrDefault(host => host.HostId == warning.HostId);
@@ -96,7 +96,7 @@ static class NodeProblems
             Warning = isOfPool ? null : text,
             Hosts = isOfPool ? [] : hosts,
             Guests = warning.Guest is { } guest ? [guest] : [],
-            Disks = [.. warning.Volumes!.Select(pool.Names.Find).OfType<string>().Distinct()],
+            Disks = [.. (warning.Volumes ?? []).Select(pool.Names.Find).OfType<string>().Distinct()],
         };
     }
 

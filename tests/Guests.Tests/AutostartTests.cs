@@ -1,71 +1,92 @@
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Tests.Model;
-using static OvirtSpm.Guests.Tests.Model.GuestSite;
 
 namespace OvirtSpm.Guests.Tests;
 
-public sealed class AutostartTests : IDisposable
+/// <summary>H26: autostart belongs to the guest.</summary>
+public sealed class AutostartTests
 {
-    readonly GuestSite site = new();
-
-    public AutostartTests()
-    {
-        var xml = $"<domain><name>vm</name><uuid>{Uuid}</uuid><devices>{DiskXml("vda", Disks[0])}</devices></domain>";
-        First.Libvirt.Define(site.Render(First, DomainXml.Parse(xml)));
-        site.Step(First, DefinitionAction.Register);
-        site.Start(First);
-    }
-
-    GuestHost First => site.World.Source;
-
-    GuestHost Second => site.World.Spm;
-
-    public void Dispose() => site.Dispose();
+    static readonly Guid Vm = Guid.Parse(GuestSite.Uuid);
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_failover_keeps_the_flag_that_the_running_guest_had(bool hasFlag)
+    public void H26_autostart_follows_a_restart_and_the_former_host_does_not_start_the_guest(bool hasFlag)
     {
-        SetFlag(hasFlag);
-        site.Fence(First);
+        using var model = new RestartModel();
+        model.Home.Libvirt.SetAutostartAsync(Vm, hasFlag);
+        model.Pass(10);
 
-        var started = StartOnSecond();
+        model.Home.PowerOff();
+        model.Pass(30);
+        Assert.Equal((hasFlag, hasFlag), (model.Other.Folder.HasAutostart("vm"), model.Site.Stored()!.StartsAtBoot));
+        model.End(model.Other, "shutdown");
+        model.Home.PowerOn();
+        model.Pass(30);
 
-        Assert.Equal((hasFlag, hasFlag), (Second.Folder.HasAutostart("vm"), started.Autostart));
-        Assert.Equal(hasFlag ? 1 : 0, started.Warnings?.Count ?? 0);
-        Assert.All(started.Warnings ?? [], warning => Assert.Contains("'virsh autostart vm --disable'", warning));
-        site.Wait(10);
-        Assert.Equal(hasFlag, site.Stored()!.Autostart);
+        Assert.Contains("it ran last on 'host1'. To start it here, run 'spm guest start vm'", RefusalAtBoot(model, model.Home));
+        Assert.False(model.Home.IsWriter);
+        model.Start(model.Home);
     }
 
     [Fact]
-    public void The_start_of_a_stopped_guest_on_another_host_says_that_the_flag_stays_behind()
+    public void H26_a_guest_that_libvirt_has_stopped_starts_at_the_next_boot_and_not_before()
     {
-        SetFlag(true);
-        site.Stop(First);
+        using var model = new RestartModel(isMarked: false);
+        model.Set(model.Other, new(Autostart: true));
+        model.End(model.Home, "shutdown");
+        model.Home.KillNode();
+        model.Pass(60);
+        Assert.Empty(model.RunsOn);
+        Assert.True(model.Home.Folder.HasAutostart("vm"));
 
-        Assert.Contains("'virsh autostart vm' on 'host1'", Assert.Single(StartOnSecond().Warnings!));
+        Reboot(model);
 
-        Assert.False(Second.Folder.HasAutostart("vm"));
+        Assert.Equal(["host2"], model.RunsOn);
+        Assert.Null(model.Site.Stored()!.Restarts);
     }
 
-    void SetFlag(bool hasFlag)
+    [Fact]
+    public void H26_a_stop_with_the_command_holds_across_boots_until_the_next_start()
     {
-        if (hasFlag)
+        using var model = new RestartModel();
+        model.Set(model.Home, new(Autostart: true));
+        model.Stop(model.Other);
+
+        Reboot(model);
+
+        Assert.Empty(model.RunsOn);
+        Assert.Contains("it was stopped with 'spm guest stop'", RefusalAtBoot(model, model.Home));
+        model.Start(model.Home);
+        model.End(model.Home, "destroyed");
+        Reboot(model);
+        Assert.Equal(["host2"], model.RunsOn);
+    }
+
+    [Fact]
+    public void H26_only_the_host_of_the_guest_clears_autostart_with_virsh()
+    {
+        using var model = new RestartModel();
+        model.Site.Step(model.Other, DefinitionAction.Define);
+        bool After(GuestHost host, bool isOn)
         {
-            First.Libvirt.EnableAutostartAsync(Guid.Parse(Uuid)).Wait();
+            host.Libvirt.SetAutostartAsync(Vm, isOn);
+            model.Pass(60);
+            return model.Site.Stored()!.StartsAtBoot;
         }
-        site.Wait(10);
+
+        Assert.Equal([true, true, false], [After(model.Other, true), After(model.Other, false), After(model.Home, false)]);
     }
 
-    DefinitionReply StartOnSecond() => site.World.Await(Second.CallAsync(node =>
+    static void Reboot(RestartModel model)
     {
-        Second.Libvirt.Hook = async domain =>
-        {
-            var reply = await node.Libvirt!.HookAsync(new("prepare", $"{domain.Root}"));
-            await node.Definitions!.StepAsync(new(reply.Next!.Value, Uuid, $"{domain.Root}"));
-        };
-        return node.Definitions!.StartAsync("vm");
-    }));
+        model.ShutDown(model.Home);
+        model.Home.PowerOn();
+        model.Pass(60);
+    }
+
+    static string RefusalAtBoot(RestartModel model, GuestHost host)
+    {
+        var atBoot = new LibvirtHookRequest("prepare", $"{GuestSite.DefinedOn(host)!.Root}") { IsAutostart = true };
+        return Assert.Throws<Refusal>(() => model.World.Await(host.CallAsync(node => node.Libvirt!.HookAsync(atBoot)))).Message;
+    }
 }

@@ -261,7 +261,11 @@ public sealed class DefinitionTests : IDisposable
 
     void Start(GuestHost host, string? xml = null) => Step(host, Hook(host, "prepare", xml ??= Published(host)).Next!.Value, xml);
 
-    void Stop(GuestHost host) => Hook(host, "release", Xml());
+    void Stop(GuestHost host)
+    {
+        host.Libvirt.Log("vm", "shutting down, reason=shutdown");
+        Hook(host, "release", Xml());
+    }
 
     /// <summary>Releases the disk without a last save, as fencing does.</summary>
     void LoseGuest(GuestHost host) => world.Await(host.CallAsync(async _ =>

@@ -43,7 +43,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public SimProcess Process { get; private set; } = new(world.Scheduler);
 
-    public ScriptedQemu? Qemu { get; private set; }
+    public ScriptedQemu? Qemu { get; set; }
 
     public AttachmentService? Attachments { get; private set; }
 
@@ -70,6 +70,18 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public bool ReceivesGuests { get; set; }
 
     public long MemoryBytes { get; set; } = 64L << 30;
+
+    /// <summary>The part of <see cref="MemoryBytes"/> that is reserved as huge pages.</summary>
+    public long HugeBytes { get; set; }
+
+    /// <summary>Tells whether the machine has a file, a bridge or a libvirt that answers.</summary>
+    public Func<GuestNeed, Task<bool>> Has { get; set; } = _ => Task.FromResult(true);
+
+    /// <summary>systemd is shutting the machine down.</summary>
+    public bool IsStopping { get; set; }
+
+    /// <summary>The node finds libvirt's QEMU, and notices the ends whose hook call it has missed. Takes effect when it starts.</summary>
+    public bool FollowsLibvirt { get; set; }
 
     public bool HasPower { get; private set; } = true;
 
@@ -117,7 +129,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     public void PowerOff()
     {
         StopNode();
-        HasPower = false;
+        (HasPower, IsStopping) = (false, false);
+        Qemu?.Kill();
         Libvirt.Reset();
     }
 
@@ -193,6 +206,11 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
         ReceiveAsync("Restart", node => node.RestartTarget!.RestartAsync(guest, request));
+
+    public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) =>
+        ReceiveAsync("PowerOff", node => node.GuestControl!.PowerOffAsync(guest, request));
+
+    public Task<DefinitionReply> RereadAsync(string guest) => ReceiveAsync("Reread", node => node.GuestControl!.RereadAsync(guest));
 
     public Task<T> AskAsync<T>(IPoolRequest<T> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
         ReceiveAsync(request.GetType().Name, node => node.AskAsync(request));
@@ -281,7 +299,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         var guests = new GuestService(
             _ => Qemu!, path => active.FindBySocket(path) is { ReadOnly: false } found ? new VolumeKey(domain.Uuid, found.Volume) : null,
             growth, new StorageProbe(domain.Uuid, membership, maps, active), GrowthPolicy.Default, clock, new MonitorInstruments(meter),
-            log) { Store = new WatchedGuestsFile(directory, Boot), Libvirt = new SilentLibvirt() };
+            log) { Store = new WatchedGuestsFile(directory, Boot), Libvirt = LibvirtOf(clock) };
         var exporter = new VolumeExporter(
             domain, maps, active, this, volume => growth.ForHeldWrites(volume, _ => { }), directory, TimeSpan.FromSeconds(20), clock,
             new ExportMetrics(meter), log);
@@ -296,6 +314,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         return new HostNode(membership, leader, volumes, guests, clock, log) { History = world.Events };
     }
 
+    Monitor.Guests.ILibvirt LibvirtOf(TimeProvider clock) => FollowsLibvirt ? new LibvirtMonitors(this, clock) : new SilentLibvirt();
+
     /// <summary>Replaces <see cref="ManagedDisks.RunAsync"/>, which starts the same jobs on the thread pool.</summary>
     async Task FollowAttachmentsAsync(AttachmentService disks)
     {
@@ -305,9 +325,10 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             {
                 await ((disks.IsReady ? disks.List.All : []) switch
                 {
-                    [{ IsLeaving: true }] => new OutgoingDisks(disks).FollowAsync(Qmp),
+                    [{ HasEnded: false }] when FollowsLibvirt && Libvirt.IsIdle => Libvirt.Release(Libvirt.Defined.Single()),
+                    [{ IsLeaving: true } leaving] => new OutgoingDisks(disks).FollowAsync(leaving.Guest),
                     [{ HasEnded: true } ended, ..] => disks.DetachAsync(ended),
-                    [{ State: AttachmentState.Incoming }] => incoming.FollowAsync(Qmp),
+                    [{ State: AttachmentState.Incoming } arriving] => incoming.FollowAsync(arriving.Guest),
                     _ => Task.CompletedTask,
                 });
             }
@@ -340,7 +361,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         {
             Query = (_, step, _) => Task.FromResult(OtherDomain!(step)),
         };
-        var restarts = new RestartHost(ReceivesGuests, () => MemoryBytes, url => Task.FromResult(PeerAt(url).Answers));
+        var restarts = new RestartHost(
+            ReceivesGuests, () => (MemoryBytes, HugeBytes), url => Task.FromResult(PeerAt(url).Answers), need => Has(need),
+            () => IsStopping);
         var libvirt = new LibvirtGuests(
             Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, others, Folder, restarts));
         return new GuestOperations(

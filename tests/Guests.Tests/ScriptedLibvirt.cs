@@ -69,15 +69,30 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         Run(Find($"{guest}"));
     }
 
-    public Task DestroyAsync(Guid guest)
-    {
-        Exit();
-        return Task.CompletedTask;
-    }
+    /// <summary>Calls the hook for a domain whose QEMU has exited.</summary>
+    public Func<DomainXml, Task> Release { get; set; } = _ => Task.CompletedTask;
 
-    public Task EnableAutostartAsync(Guid guest)
+    /// <summary>The running guest ignores its power button.</summary>
+    public bool IgnoresButton { get; set; }
+
+    /// <summary>libvirt would answer that no domain runs or starts.</summary>
+    public bool IsIdle => IsReachable && !Directory.Exists($"{root}/run/libvirt/qemu") && !File.Exists(StartingMark);
+
+    /// <summary>The hook's script keeps this file from the beginning of a start until QEMU runs.</summary>
+    public string StartingMark => $"{root}/run/libvirt/spm/vm.starting";
+
+    public Task DestroyAsync(Guid guest) => Release(Exit("destroyed")!);
+
+    public Task ShutDownAsync(Guid guest) => IgnoresButton ? Task.CompletedTask : Release(Exit()!);
+
+    public Task SetAutostartAsync(Guid guest, bool isOn)
     {
-        Write($"{root}/etc/libvirt/qemu/autostart/{Find($"{guest}").Name}.xml", "");
+        var flag = $"{root}/etc/libvirt/qemu/autostart/{Find($"{guest}").Name}.xml";
+        Write(flag, "");
+        if (!isOn)
+        {
+            File.Delete(flag);
+        }
         return Task.CompletedTask;
     }
 
@@ -147,15 +162,24 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public void Run(DomainXml domain)
     {
+        Log(domain.Name, "starting up libvirt version: 9.0.0");
         Running = PortableXml.Edit(domain, copy => copy.Root.SetAttributeValue("id", RunningId));
         Write($"{root}/run/libvirt/qemu/{domain.Name}.pid", "1");
         Write($"{root}/run/libvirt/qemu/{domain.Name}.xml", $"<domstatus>{Running.Root}</domstatus>");
     }
 
-    public void Exit()
+    /// <param name="reason">libvirt's word for the end; null if its log is lost.</param>
+    /// <returns>The domain that was running.</returns>
+    public DomainXml? Exit(string? reason = "shutdown")
     {
+        var ended = Running;
+        if (ended is not null && reason is not null)
+        {
+            Log(ended.Name, $"shutting down, reason={reason}");
+        }
         Running = null;
         Directory.Delete($"{root}/run/libvirt/qemu", recursive: true);
+        return ended;
     }
 
     /// <summary>A power cut ends the running domain, and empties <c>/run</c>.</summary>
@@ -164,6 +188,9 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         Running = null;
         Directory.CreateDirectory($"{root}/run").Delete(recursive: true);
     }
+
+    public void Log(string guest, string line) =>
+        Write($"{root}/var/log/libvirt/qemu/{guest}.log", $"2030-01-01 00:00:00.000+0000: {line}\n");
 
     public static void Write(string file, string text)
     {

@@ -31,7 +31,7 @@ sealed class ScriptedQemu : IQmpTransport
     /// <summary>QEMU's run state, or "exited".</summary>
     public string Status { get; set; }
 
-    public string Migration { get; private set; } = "none";
+    public string Migration { get; set; } = "none";
 
     public bool HasExited => Status == "exited";
 
@@ -113,7 +113,7 @@ sealed class ScriptedQemu : IQmpTransport
     void WritePeriodically()
     {
         Write();
-        world.After(250, WritePeriodically);
+        world.After(250, IfAlive(WritePeriodically));
     }
 
     Task<NbdError> WriteAsync(INbdExport export, int sector)

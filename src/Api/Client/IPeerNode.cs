@@ -3,7 +3,7 @@ using OvirtSpm.Api.Http;
 namespace OvirtSpm.Api.Client;
 
 /// <summary>Port: another host's node, as live tasks, migrations and restarts use it.</summary>
-interface IPeerNode : IStoragePool, IRestartTarget
+interface IPeerNode : IStoragePool, IRestartTarget, IGuestPeer
 {
     string Address { get; }
 

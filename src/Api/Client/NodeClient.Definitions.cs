@@ -15,7 +15,20 @@ sealed partial class NodeClient
     public Task<DefinitionReply> UnregisterGuestAsync(string guest, bool force) =>
         SendAsync<DefinitionReply>(HttpMethod.Delete, Definition(guest) + (force ? "?force=true" : ""));
 
-    public Task<DefinitionReply> StartGuestAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/start");
+    public Task<DefinitionReply> StartGuestAsync(string guest, StartGuestRequest? request = null) =>
+        SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/start", request);
+
+    /// <summary>Returns when the guest is off, which may take two minutes.</summary>
+    public Task<DefinitionReply> StopGuestAsync(string guest, StopGuestRequest request) =>
+        SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/stop", request, once: true);
+
+    public Task<DefinitionReply> SetGuestAsync(string guest, GuestSettingsRequest request) =>
+        SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/settings", request);
+
+    public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) =>
+        SendAsync<PowerOffReply>(HttpMethod.Post, $"{Definition(guest)}/power-off", request, once: true);
+
+    public Task<DefinitionReply> RereadAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Get, $"{Definition(guest)}/record");
 
     public Task<RestartRoomReply> RestartRoomAsync() => SendAsync<RestartRoomReply>(HttpMethod.Get, "v1/restart-room");
 

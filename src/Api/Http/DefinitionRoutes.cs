@@ -8,20 +8,20 @@ interface IGuestDefinitions
 {
     Task<IReadOnlyList<DefinitionReply>> ListAsync();
 
-    Task<DefinitionReply> StartAsync(string guest);
-
     Task<DefinitionStepReply> StepAsync(DefinitionStep step);
 }
 
 /// <summary><c>/v1/definitions</c>. H9: everything but the list requires an admin.</summary>
 static class DefinitionRoutes
 {
-    const string Guest = "/v1/definitions/{guest}";
+    public const string Guest = "/v1/definitions/{guest}";
+
+    public static Refusal NoGuests => Refusal.Unsupported(
+        "guests are registered in a domain on a LUN or in a directory. Choose one with --domain.");
 
     public static void Map(WebApplication app, INodeService node)
     {
-        IGuestDefinitions Definitions() => node.Definitions
-            ?? throw Refusal.Unsupported("guests are registered in a domain on a LUN or in a directory. Choose one with --domain.");
+        IGuestDefinitions Definitions() => node.Definitions ?? throw NoGuests;
         var steps = new DefinitionSteps(step => Definitions().StepAsync(step));
 
         app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
@@ -30,8 +30,7 @@ static class DefinitionRoutes
                 ApiServer.Audited(node, http, steps.RegisterAsync(guest, request?.Xml, request?.Restart)));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
             ApiServer.Audited(node, http, steps.UnregisterAsync(guest, force == true)));
-        app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, HttpRequest http) =>
-            ApiServer.Audited(node, http, Definitions().StartAsync(guest)));
+        GuestControlRoutes.Map(app, node);
         // An archive needs a larger BodyLimit than the other requests.
         app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
             (DefinitionStep step, HttpRequest http) => StepAsync(node, Definitions, step, http));

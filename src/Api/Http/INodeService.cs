@@ -22,6 +22,8 @@ interface INodeService : IStoragePool
     /// <summary>Null in a local domain.</summary>
     IRestartTarget? RestartTarget => null;
 
+    IGuestCommands? GuestControl => null;
+
     IBackupAges? Backups => null;
 
     IDiskTransfers Transfers { get; }

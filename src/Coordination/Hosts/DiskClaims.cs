@@ -12,6 +12,9 @@ sealed class DiskClaims(Func<int, Task<bool>> tryFence)
     /// <summary>Whether this host has a fence agent for another one. The SPM is expected to have the same.</summary>
     public Func<HostRecord, bool> CanFence { get; init; } = _ => false;
 
+    /// <summary>Why one of this host's fence files for another host cannot be used; null if all can. No agent is run.</summary>
+    public Func<HostRecord, string?> WhyUnusable { get; init; } = _ => null;
+
     /// <summary>H20: the caller, and whatever it calls, fences no host until the result is disposed of.</summary>
     public static IDisposable Suspend() => suspension.Value = new Suspension();
 

@@ -38,8 +38,11 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
             // Skip the open check for a libvirt reader, because other guests may have the same volume open.
             if (isUnused && (one is { IsLibvirt: true, State: AttachmentState.Reader } || !await host.Volumes.IsOpenAsync(one.Volume)))
             {
-                // H23: otherwise the guest would count as interrupted once its disks are released.
-                await (LibvirtAddress.DomainOf(one.Guest) is { } stopped ? libvirt.Definitions.EndAsync(stopped) : Task.CompletedTask);
+                // H29: otherwise the guest's standing would be unknown once its disks are released.
+                if (LibvirtAddress.DomainOf(one.Guest) is { } stopped)
+                {
+                    await libvirt.Definitions.EndAsync(stopped, one.GuestName ?? "");
+                }
                 disks.List.Update([one], idle => idle with { HasEnded = true });
             }
         }

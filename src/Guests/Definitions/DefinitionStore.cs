@@ -31,19 +31,28 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
 
     public DomainXml Definition => DomainXml.Parse(Valid.Xml);
 
-    public DefinitionReply Describe() => new(
-        Name, Uuid, Volume.Name,
-        Record switch
-        {
-            null => DefinitionReply.Damaged,
-            { IsMoving: true } => DefinitionReply.Moving,
-            _ => Record.IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped,
-        },
-        Record?.Host, Record?.Revision,
-        Record is null ? [] : [.. PortableXml.WritableReferences(DomainXml.Parse(Record.Xml)).Select(disk => $"{disk.Id}")])
+    /// <summary>What the record says. The list of guests also compares it with the hosts and the disks.</summary>
+    public DefinitionReply Describe()
     {
-        Autostart = Record?.Autostart, Restart = RestartMark.IsIn(Record) ? true : null,
-    };
+        if (Record is not { } record)
+        {
+            return new(Name, Uuid, Volume.Name, DefinitionReply.Damaged, null, null, []);
+        }
+        var definition = DomainXml.Parse(record.Xml);
+        var state = record switch
+        {
+            { IsMoving: true } => DefinitionReply.Moving,
+            { IsRunning: true } => DefinitionReply.Running,
+            _ => DefinitionReply.Stopped,
+        };
+        var disks = PortableXml.WritableReferences(definition).Select(disk => $"{disk.Id}");
+        return new(Name, Uuid, Volume.Name, state, record.Host, record.Revision, [.. disks])
+        {
+            Wanted = record.IsWanted() ? DefinitionReply.Running : DefinitionReply.Stopped, Down = record.Down,
+            Autostart = record.StartsAtBoot, Restart = RestartMark.IsIn(definition) ? true : null, Order = record.Order,
+            Hosts = AllowedHosts.Of(record, definition),
+        };
+    }
 }
 
 /// <summary>The guest volumes of this domain.</summary>
@@ -135,6 +144,24 @@ sealed class DefinitionStore(AttachmentService disks)
 
     public Task<RegisteredGuest> ChangeAsync(RegisteredGuest guest, Func<RegisteredGuest, GuestRecord?> change) =>
         ChangeAsync(guest, now => Task.FromResult(change(now)));
+
+    /// <summary>An idle SPM surveys only every ten minutes, and scans the records every 30 s.</summary>
+    public void TellSpm(RegisteredGuest changed)
+    {
+        if (host.Leader() is LeaderRoute.There spm)
+        {
+            Tell(spm.Url, changed);
+        }
+    }
+
+    /// <summary>Does not wait, and ignores a failure, because that node's next scan finds the change too.</summary>
+    public void Tell(string url, RegisteredGuest changed)
+    {
+        if (host.Membership.Version.HasRisen)
+        {
+            _ = host.PeerAt(url).RereadAsync($"{changed.Uuid}").NoteDefects("announcing the change of a guest");
+        }
+    }
 
     public async Task<RegisteredGuest> CreateAsync(DomainXml guest)
     {

@@ -10,7 +10,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// <summary>The loops that publish each guest's XML on this host, and save the firmware state of those that run here.</summary>
 sealed class DefinitionUpkeep(
     AttachmentService disks, DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, LocalDefinitions local,
-    GuestDoubles doubles, GuestFolder folder)
+    GuestDoubles doubles, GuestAutostart autostart, GuestFolder folder)
 {
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
     const string Doubled = "may exist twice", Completing = "still finds a disk by its name";
@@ -45,7 +45,8 @@ sealed class DefinitionUpkeep(
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(
         PublishPeriodicallyAsync(stop), disks.EveryAsync("saving registered guests", Tick, SaveAllAsync, stop),
-        disks.EveryAsync("checking for edited guests", 5 * Tick, CheckEditsAsync, stop));
+        disks.EveryAsync("checking for edited guests", 5 * Tick, CheckEditsAsync, stop),
+        disks.EveryAsync("following autostart", 5 * Tick, autostart.StepAsync, stop));
 
     /// <summary>H5: if the XML cannot be rendered, the previous file stays.</summary>
     public Task PublishAsync(RegisteredGuest guest, IReadOnlyList<VolumeInfo>? all = null) => PublishAsync(guest, all, sources);
@@ -196,20 +197,38 @@ sealed class DefinitionUpkeep(
         }
     })));
 
+    /// <summary>The failure of one guest is reported after the others have been checked.</summary>
     async Task CheckEditsAsync()
     {
+        Refusal? failure = null;
         foreach (var guest in store.Seen.Where(guest => guest.Record is { IsMoving: false }))
         {
-            if (problems.ContainsKey((guest.Volume.Uuid, Blocked)))
+            try
             {
-                CheckForClash(guest);
+                await CheckEditsAsync(guest);
             }
-            Report(guest, Edits, await local.IsEditedAsync(guest) ? EditAdvice(guest) : null);
-            var advice = local.IsUnmarked(guest) ? UnmarkedAdvice(guest) : null;
-            var isElsewhere = guest.Valid.Host is { } last && last != host.Membership.Identity.Name;
-            Report(guest, Redefined, isElsewhere ? null : advice);
-            Report(guest, Leftover, isElsewhere ? advice : null);
+            catch (Refusal refused)
+            {
+                failure ??= refused;
+            }
         }
+        if (failure is not null)
+        {
+            throw failure;
+        }
+    }
+
+    async Task CheckEditsAsync(RegisteredGuest guest)
+    {
+        if (problems.ContainsKey((guest.Volume.Uuid, Blocked)))
+        {
+            CheckForClash(guest);
+        }
+        Report(guest, Edits, await local.IsEditedAsync(guest) ? EditAdvice(guest) : null);
+        var advice = local.IsUnmarked(guest) ? UnmarkedAdvice(guest) : null;
+        var isElsewhere = guest.Valid.Host is { } last && last != host.Membership.Identity.Name;
+        Report(guest, Redefined, isElsewhere ? null : advice);
+        Report(guest, Leftover, isElsewhere ? advice : null);
     }
 
     async Task TryAsync(RegisteredGuest guest, string what, Func<Task> job)

@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Control;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
@@ -27,6 +28,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly GuestInventory inventory;
     readonly GuestExport export;
     readonly SavedGuests saved;
+    readonly GuestAutostart autostart;
 
     public GuestDefinitions(
         AttachmentService disks, DomainDisks poolDisks, SavedGuests saved, OtherDomains others, GuestFolder folder, RestartHost restarts)
@@ -36,17 +38,24 @@ sealed class GuestDefinitions : IGuestDefinitions
         (locator, runDisks, doubles) = (new(store, others), new(disks, sources), new(store, sources, others, new(folder.Location)));
         var kept = new KeptGuests(folder, host.Log);
         var gate = new DefinitionGate(sources, runDisks, kept, folder);
-        (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, folder), new(sources, kept, folder));
+        var (ends, silence) = (new RunEnds(host, store, folder, restarts.IsStopping), new HostSilence(host));
+        (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, ends, folder), new(sources, kept, folder));
         registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
-        (inventory, export) = (new(host, store, sources, others, folder), new(sources, runs, local, gate, folder));
-        Upkeep = new(disks, store, locator, sources, runs, local, doubles, folder);
-        Restarts = new(disks, store, sources, runs, others, folder, restarts, guest => StartAsync($"{guest}", isRestart: true));
+        (inventory, export) = (new(host, store, sources, others, silence, folder), new(sources, runs, local, gate, folder));
+        autostart = new(host, store, runs, local, folder);
+        Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, folder);
+        var starts = new GuestStarts(host, Steps, runs, folder);
+        Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
+        Control = new(
+            host, store, locator, doubles, starts, new(host, store, sources, silence, restarts, folder), new(host, store, folder));
     }
 
     DefinitionSteps Steps => new(StepAsync);
 
     public GuestRestarts Restarts { get; }
+
+    public GuestControl Control { get; }
 
     public DefinitionUpkeep Upkeep { get; }
 
@@ -75,20 +84,6 @@ sealed class GuestDefinitions : IGuestDefinitions
             now.Disks.Where(disk => targets.Contains(disk.Target) && ErrorPolicy.NeedsCorrection(disk)).Select(ErrorPolicy.Corrected));
     }
 
-    public async Task<DefinitionReply> StartAsync(string guest)
-    {
-        var started = await StartAsync(guest, isRestart: false);
-        try
-        {
-            await (started.Restart == true ? Steps.ResetAttemptsAsync(started.Uuid) : Task.CompletedTask);
-            return started;
-        }
-        catch (Refusal failed)
-        {
-            return started with { Warnings = [.. started.Warnings ?? [], $"its earlier restarts still count: {failed.Message}"] };
-        }
-    }
-
     /// <summary>Checks a restart or an autostart before its disks are attached, which would renew their write stamps (G7).</summary>
     /// <returns>Whether it is a restart.</returns>
     public async Task<bool> CheckStartAsync(Guid guest, bool isAutostart)
@@ -102,7 +97,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     }
 
     /// <summary>H6: saves the state of a guest whose QEMU has exited. Call this before its disks are released. It never fails.</summary>
-    public async Task EndAsync(Guid guest)
+    public async Task EndAsync(Guid guest, string name)
     {
         try
         {
@@ -116,7 +111,7 @@ sealed class GuestDefinitions : IGuestDefinitions
 
         async Task SaveAsync(DiskUseReply use)
         {
-            await runs.NoteStopAsync(guest, use);
+            await runs.NoteStopAsync(guest, name, use);
             await Steps.EndAsync(guest);
         }
     }
@@ -200,7 +195,7 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Holders:
                 return new() { Holders = await Restarts.HeldDisks.OwnAsync(XmlOf(step), step.Fence) };
             case DefinitionAction.Renewing:
-                return new(Names: Restarts.Silence.Renewing());
+                return new(Names: Restarts.Silence.Renewing()) { Gone = await Restarts.Silence.GoneAsync() };
             case DefinitionAction.RanLast when step.Names is [_, ..] tops && Guid.TryParse(step.Guest, out var stopped):
                 var ranLast = await saved.RanLastAsync(stopped, tops);
                 return new(Names: ranLast is null ? [] : [host.Membership.Identity.Name]) { RanLast = ranLast };
@@ -227,35 +222,6 @@ sealed class GuestDefinitions : IGuestDefinitions
         };
     }
 
-    async Task<DefinitionReply> StartAsync(string guest, bool isRestart)
-    {
-        var defined = await Steps.DefineAsync(guest);
-        var began = DateTime.UtcNow;
-        try
-        {
-            if (!folder.HasProcess(defined.Name))
-            {
-                await host.Libvirt.StartAsync(defined.Uuid);
-                var notes = runs.NotesOf(defined.Uuid);
-                // H26: nobody would remove the flag from the failed host.
-                if (!isRestart && await new AutostartFlag(folder).FollowAsync(defined, host.Membership.Identity.Name) is { } warning)
-                {
-                    notes.Warnings.Add(warning);
-                }
-                defined = notes.AddTo(defined);
-            }
-        }
-        catch (Refusal) when (RefusedStart.Find(defined.Uuid, began) is { } refusal)
-        {
-            throw Refusal.Conflict($"guest '{defined.Name}' was not started: {refusal.Error}")
-                .Because(isRestart || refusal.Reason == AttachRequest.HostSilent ? refusal.Reason : null);
-        }
-        return defined with
-        {
-            State = DefinitionReply.Running, Host = host.Membership.Identity.Name, Autostart = folder.HasAutostart(defined.Name),
-        };
-    }
-
     async Task ProbeAsync(string guest, string disk)
     {
         var isRestart = Guid.TryParse(guest, out var uuid) && RestartNote.Read(folder, uuid) is not null;
@@ -267,10 +233,10 @@ sealed class GuestDefinitions : IGuestDefinitions
     {
         if (RestartNote.Read(folder, guest.Uuid) is { } restart)
         {
-            restart.RequireOpenRun(guest);
+            restart.RequireWanted(guest);
             return;
         }
-        AutostartFlag.RefuseMarked(guest, host.Membership.Identity.Name);
+        autostart.RefuseAtBoot(guest);
     }
 
     static DomainXml XmlOf(DefinitionStep step) => DomainXml.Parse(step.Xml ?? "");
@@ -370,8 +336,7 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.Export:
                 return await export.ExportUnregisteredAsync(step.Guest);
             default:
-                throw Refusal.NotFound($"no guest '{step.Guest}' is registered{(step.Direct ? " in this domain" : "")}. "
-                    + "'spm guest list --all' shows the guests.");
+                throw GuestLocator.NotRegistered(step.Guest, step.Direct);
         }
     }
 }

@@ -8,6 +8,9 @@ namespace OvirtSpm.Guests.Definitions;
 /// <remarks><code>
 /// NAME.xml        the definition with this host's paths, for Pacemaker
 /// .UUID.run       this host's part in the guest's last run here
+/// .UUID.end       how that run has ended, until the record has it
+/// .UUID.autostart whether libvirt's flag was set when the node last looked
+/// .DOMAIN.boot    the last boot for which that domain's node has handled autostart
 /// kept/           the archives of <see cref="KeptGuests"/>
 /// .UUID.defined   the fingerprint of libvirt's definition directly after the node wrote it
 /// .ID.double      a mark of <see cref="DoubleMarks"/>
@@ -25,6 +28,23 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
 
     public IEnumerable<string> Published =>
         Directory.Exists(Location) ? Directory.GetFiles(Location, "*.xml").Select(file => Path.GetFileName(file)[..^4]) : [];
+
+    /// <summary>H28: the other program that manages this host's guests; null if there is none.</summary>
+    /// <remarks>The stored configuration also shows a Pacemaker that has yet to start.</remarks>
+    public string? Manager
+    {
+        get
+        {
+            if (Directory.Exists($"{Root}/etc/pve"))
+            {
+                return "Proxmox VE";
+            }
+            var configuration = $"{Root}/var/lib/pacemaker/cib/cib.xml";
+            var hasGuests = File.Exists(configuration)
+                && File.ReadAllText(configuration).Contains("type=\"VirtualDomain\"", StringComparison.Ordinal);
+            return hasGuests ? "Pacemaker" : null;
+        }
+    }
 
     public string DefinitionOf(string name) => $"{Root}/etc/libvirt/qemu/{name}.xml";
 

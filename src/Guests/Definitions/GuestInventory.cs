@@ -1,10 +1,12 @@
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Lists guests, for users and for backups.</summary>
-sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources sources, OtherDomains others, GuestFolder folder)
+sealed class GuestInventory(
+    LiveHost host, DefinitionStore store, DiskSources sources, OtherDomains others, HostSilence silence, GuestFolder folder)
 {
     /// <summary>Less than other hosts wait for this one's answer.</summary>
     static readonly TimeSpan RecordsTimeout = TimeSpan.FromSeconds(3);
@@ -15,18 +17,25 @@ sealed class GuestInventory(LiveHost host, DefinitionStore store, DiskSources so
         {
             return [];
         }
-        var byDisk = (await host.Node().AskAsync(ListVolumesRequest.WithoutSizes)).ToLookup(volume => volume.DiskId);
-        var alive = (await host.Node().HostsAsync()).Where(one => one.State is "live" or "unknown").Select(one => one.Name).ToHashSet();
-        // A host that fails cannot record that. Afterwards it is silent, or fencing or its reboot has released the disks.
-        bool IsInterrupted(RegisteredGuest guest, DefinitionReply reply) => reply.State == DefinitionReply.Running
-            && (!alive.Contains(reply.Host ?? "") || (guest.Record!.RunDisks?.Select(id => $"{id}") ?? reply.Disks)
-                .Any(disk => byDisk.Contains(disk) && byDisk[disk].All(volume => volume.ActiveOn is [])));
-        return
-        [
-            .. from guest in guests.OrderBy(guest => guest.Name, StringComparer.Ordinal)
-               let reply = guest.Describe()
-               select IsInterrupted(guest, reply) ? reply with { State = DefinitionReply.Interrupted } : reply,
-        ];
+        var site = await silence.SiteOfAsync(await WantedGuest.AmongAsync(guests, host.Node()));
+        var standings = site.Guests.ToLookup(guest => guest.Guest, guest => GuestStanding.Of(guest, site));
+        return [.. guests.OrderBy(guest => guest.Name, StringComparer.Ordinal).Select(guest => Describe(guest, standings[guest.Uuid]))];
+    }
+
+    static DefinitionReply Describe(RegisteredGuest guest, IEnumerable<GuestStanding> standings)
+    {
+        if (guest.Record is not { IsMoving: false } || standings.FirstOrDefault() is not { } standing)
+        {
+            return guest.Describe();
+        }
+        var state = standing.State switch
+        {
+            Standing.Running => DefinitionReply.Running,
+            Standing.Stopped => DefinitionReply.Stopped,
+            Standing.Stopping => DefinitionReply.Stopping,
+            _ => DefinitionReply.Interrupted,
+        };
+        return guest.Describe() with { State = state, Reason = standing.What is "" ? null : $"it {standing.What}" };
     }
 
     /// <summary>H15: the guests that have a disk or their record in this domain, from all records and from this host's libvirt.</summary>

@@ -13,6 +13,9 @@ sealed record GuestLocation(DefinitionReply Guest, RegisteredGuest? Own, string?
 /// <summary>Finds the domain in which a guest is registered.</summary>
 sealed class GuestLocator(DefinitionStore store, OtherDomains others)
 {
+    public static Refusal NotRegistered(string guest, bool isDirect = false) => Refusal.NotFound(
+        $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests.");
+
     /// <param name="isDirect">Search only this domain.</param>
     public async Task<GuestLocation?> FindAsync(string guest, bool isDirect = false)
     {

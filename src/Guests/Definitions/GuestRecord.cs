@@ -12,6 +12,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// <code>
 ///  0 8B magic "SPMGUEST"    8 32B SHA-256 of all that follows    40 u32 version 1    44 u32 length    48 this record as JSON
 /// </code>
+/// The fields from <see cref="Down"/> to <see cref="Hosts"/> are written only once the pool version has risen (R41).
 /// </remarks>
 /// <param name="Xml">The definition, as <see cref="PortableXml"/>.</param>
 /// <param name="Revision">The number of changes to the XML, and its fingerprint.</param>
@@ -36,8 +37,25 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>H10: the ids of the open run's writable disks. Earlier releases drop them and the origins when they write.</summary>
     public IReadOnlyList<Guid>? RunDisks { get; init; }
 
-    /// <summary>libvirt's autostart flag on the host of the last run. Null if an earlier release has written the record since.</summary>
-    public bool? Autostart { get; init; }
+    /// <summary>The <see cref="DownCause"/> of a guest that should run, and has no open run.</summary>
+    public string? Down { get; init; }
+
+    /// <summary><c>spm guest stop</c> was the last word. Unlike any other stop, this outlasts a boot of the guest's host.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsStopWanted { get; init; }
+
+    /// <summary>H26: the guest's autostart.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool StartsAtBoot { get; init; }
+
+    /// <summary>H32: the file or device on the last host that has data of the guest which the pool lacks.</summary>
+    public string? Outside { get; init; }
+
+    /// <inheritdoc cref="GuestSettingsRequest.Order"/>
+    public int? Order { get; init; }
+
+    /// <summary>The hosts that the user has chosen, or an empty list for all; see <see cref="AllowedHosts"/>.</summary>
+    public IReadOnlyList<string>? Hosts { get; init; }
 
     /// <summary>H25: the recent attempts to restart the guest, oldest first. Earlier releases drop them, which is harmless.</summary>
     public IReadOnlyList<RestartAttempt>? Restarts { get; init; }
@@ -56,6 +74,12 @@ sealed record GuestRecord(string Xml, string Revision)
     public IReadOnlyDictionary<string, byte[]> Firmware { get; init; } = new Dictionary<string, byte[]>();
 
     static ReadOnlySpan<byte> Magic => "SPMGUEST"u8;
+
+    /// <summary>Whether the guest should run.</summary>
+    public bool IsWanted() => !IsStopWanted && (IsRunning || Down is not null);
+
+    /// <summary>H25: a start by the pool would follow a failure, which the guest may have caused.</summary>
+    public bool NeedsAttempt() => IsRunning || Down == DownCause.Crashed;
 
     /// <returns>The newer valid half, or null if neither is valid.</returns>
     public static async Task<GuestRecord?> ReadAsync(SegmentTable volume)

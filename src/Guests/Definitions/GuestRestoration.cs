@@ -74,7 +74,11 @@ sealed class GuestRestoration(
             notes.Kept.Add(kept.Keep(record));
             // The run id identifies this rollback, so that a repeated command recognizes the disks that it has replaced.
             return record.IsRollingBack ? record
-                : record with { IsMoving = true, IsRollingBack = true, IsRunning = false, RunDisks = null, Run = Guid.NewGuid() };
+                : record with
+                {
+                    IsMoving = true, IsRollingBack = true, IsRunning = false, Down = null, Outside = null, RunDisks = null,
+                    Run = Guid.NewGuid(),
+                };
         });
     }
 

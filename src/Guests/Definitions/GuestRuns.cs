@@ -10,7 +10,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// <remarks>The hook waits for these methods while libvirt locks the domain, so none of them calls libvirt.</remarks>
 sealed class GuestRuns(
     AttachmentService disks, DefinitionStore store, DiskSources sources, RunDisks runDisks, GuestDoubles doubles, KeptGuests kept,
-    GuestFolder folder)
+    RunEnds ends, GuestFolder folder)
 {
     static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
@@ -37,6 +37,8 @@ sealed class GuestRuns(
     public bool RunsStale(RegisteredGuest guest) =>
         folder.HasProcess(guest.Name) && Read(guest.Uuid) is { Phase: RunPhase.Running } run && run.Id != guest.Record?.Run;
 
+    public bool HasRunInThisBoot(Guid guest) => Read(guest)?.Boot == Boot;
+
     public bool IsDue(Guid guest) => !reads.TryGetValue(guest, out var at) || host.Clock.GetElapsedTime(at) >= CheckInterval;
 
     /// <summary>What this host's last start of the guest has reported.</summary>
@@ -62,8 +64,9 @@ sealed class GuestRuns(
         {
             await RequireStartableAsync(now, starting, attached);
             RunDisks.RequireSameRun(judged, now);
-            restart?.RequireOpenRun(now);
-            former = FormerRun.Of(now);
+            restart?.RequireWanted(now);
+            OutsideData.RefuseElsewhere(now, Self);
+            former = FormerRun.Of(now.Valid);
             exchange = new(now.Valid, starting, files, Read(now.Uuid), kept, notes) { IsLastHost = IsLastHost(now) };
             if (exchange.ChangedParts is [var part, ..])
             {
@@ -73,7 +76,7 @@ sealed class GuestRuns(
             WarnOfOpenRun(now, files, notes);
             return exchange.Run().Record with
             {
-                Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Autostart = folder.HasAutostart(now.Name),
+                Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Down = null, IsStopWanted = false,
             };
         }));
         Open(guest, files, RunPhase.Running, exchange!, notes, former);
@@ -119,7 +122,7 @@ sealed class GuestRuns(
             return !isNew && !adopts ? record : record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = adopts, RunDisks = adopts ? RunDisks.Of(running ?? portable) : null,
-                Autostart = folder.HasAutostart(now.Name),
+                Down = null, IsStopWanted = false,
             };
         });
         if (adopts || isNew)
@@ -207,17 +210,26 @@ sealed class GuestRuns(
         });
 
     /// <summary>Records a stop locally, so that a save that fails now can be repeated after the disks are released.</summary>
-    public async Task NoteStopAsync(Guid guest, DiskUseReply? use)
+    /// <param name="name">The name under which libvirt has run the guest.</param>
+    public async Task NoteStopAsync(Guid guest, string name, DiskUseReply use)
     {
         using var held = await disks.List.LockAsync(guest);
-        if (Read(guest) is { Phase: RunPhase.Arriving or RunPhase.Running } run)
+        if (Read(guest) is not { Phase: RunPhase.Arriving or RunPhase.Running } run)
         {
-            var hasFailedToStart = run.Former is { } former && folder.IsStarting(former.Name);
-            run = run with { Former = hasFailedToStart ? run.Former : null, HasUnsavedStop = false };
-            // A migration's source, or a destination on which the guest never ran, leaves the record to the other host.
-            Write(guest, use is { Writes: true, Leaves: false } ? run with { Phase = RunPhase.Stopping }
-                : run with { Phase = RunPhase.Ended, HasState = run.HasState && use is { Writes: true } });
+            return;
         }
+        var end = ends.Observe(guest, name, run);
+        run = run with { Former = end.Reason == RunEnd.NotStarted ? run.Former : null, HasUnsavedStop = false };
+        // H30: the destination may claim the disks only after the source's QEMU has exited.
+        var hasLeft = use.Leaves && end.Reason is RunEnd.Migrated or null;
+        if (use.Writes && !hasLeft)
+        {
+            end.Write(folder, guest);
+            Write(guest, run with { Phase = RunPhase.Stopping });
+            return;
+        }
+        Write(guest, run with { Phase = RunPhase.Ended, HasState = run.HasState && use.Writes });
+        RunEnd.Delete(folder, guest);
     }
 
     /// <summary>Saves a stop, an arrival, or changed files once two reads agree.</summary>
@@ -225,11 +237,16 @@ sealed class GuestRuns(
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         var run = Read(guest.Uuid);
-        if (run is { Phase: RunPhase.Ended, HasUnsavedStop: true })
+        if (run is { Phase: RunPhase.Ended } && RunEnd.Read(folder, guest.Uuid, run) is { } noted)
         {
-            // H23: after a migration, the record belongs to the other host.
-            var isOwn = guest.Record is { IsRunning: true } open && (open.Run, open.Host) == (run.Id, Self);
-            Write(guest.Uuid, run = run with { Phase = isOwn ? RunPhase.Stopping : RunPhase.Ended, HasUnsavedStop = false });
+            guest = await store.ReadAsync(guest.Volume);
+            noted.Write(folder, guest.Uuid);
+            var phase = ends.IsMissingFrom(guest.Record, noted) ? RunPhase.Stopping : RunPhase.Ended;
+            Write(guest.Uuid, run = run with { Phase = phase, Former = null, HasUnsavedStop = false });
+            if (phase == RunPhase.Ended)
+            {
+                RunEnd.Delete(folder, guest.Uuid);
+            }
         }
         if (run is { Phase: not RunPhase.Ended } && run.Id != guest.Record?.Run)
         {
@@ -238,8 +255,10 @@ sealed class GuestRuns(
         }
         if (run is { Phase: RunPhase.Stopping })
         {
-            await SaveAsync(guest, run, run.HasState ? run.Files.Read(flushes: true) : null);
+            var end = RunEnd.Read(folder, guest.Uuid, run);
+            guest = await SaveAsync(guest, run, run.HasState ? run.Files.Read(flushes: true) : null, end);
             Close(guest.Uuid);
+            ends.Conclude(guest, run, end);
             return;
         }
         if (run is not { Phase: not RunPhase.Ended })
@@ -262,10 +281,10 @@ sealed class GuestRuns(
         }
         var state = run.HasState ? ChangedState(guest, run) : null;
         var isCurrent = guest.Record is { IsRunning: true } record && record.Run == run.Id && record.Host == Self
-            && (record.Autostart ?? false) == folder.HasAutostart(guest.Name) && record.Restarts == RecentAttempts(record);
+            && record.Outside == ends.OutsideOf(guest) && record.Restarts == RecentAttempts(record);
         if (!isCurrent || state is not null)
         {
-            guest = await SaveAsync(guest, run, state);
+            guest = await SaveAsync(guest, run, state, end: null);
         }
         if (guest.Valid.Run != run.Id)
         {
@@ -332,7 +351,7 @@ sealed class GuestRuns(
         return again.Checksum == checksum ? again : null;
     }
 
-    async Task<RegisteredGuest> SaveAsync(RegisteredGuest guest, HostRun run, FirmwareState? state)
+    async Task<RegisteredGuest> SaveAsync(RegisteredGuest guest, HostRun run, FirmwareState? state, RunEnd? end)
     {
         var (isRunning, isAllowed, parts) = (run.Phase != RunPhase.Stopping, false, new List<string>());
         guest = await store.ChangeAsync(guest, async now =>
@@ -346,11 +365,12 @@ sealed class GuestRuns(
                 return null;
             }
             var record = now.Valid with { Firmware = next.Checksum == stored.Checksum ? now.Valid.Firmware : next.Compress() };
-            return !isRunning && run.Former is { } former ? former.Reopen(record) : record with
+            if (!isRunning && run.Former is { } former)
             {
-                Host = Self, IsRunning = isRunning, RunDisks = isRunning ? record.RunDisks : null,
-                Autostart = folder.HasAutostart(now.Name), Restarts = RecentAttempts(record),
-            };
+                return former.Restore(record);
+            }
+            record = record with { Host = Self, Restarts = RecentAttempts(record) };
+            return isRunning ? record with { IsRunning = true, Down = null, Outside = ends.OutsideOf(now) } : ends.Close(now, record, end);
         });
         if (isAllowed && state is not null)
         {
@@ -366,6 +386,8 @@ sealed class GuestRuns(
         RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes, FormerRun? former = null)
     {
         reads.TryRemove(guest.Uuid, out _);
+        // A migration keeps the run's id, so an earlier end on this host would pass for that of this run.
+        RunEnd.Delete(folder, guest.Uuid);
         notes.Warnings.ForEach(warning => host.Log.Warn(warning));
         var run = new HostRun(guest.Valid.Run, Boot, files, phase, HasState: phase != RunPhase.Arriving);
         Write(guest.Uuid, run with { Exchanged = exchange.Exchanged, Notes = notes, Former = former });

@@ -9,15 +9,19 @@ enum RunPhase { Arriving, Running, Stopping, Ended }
 /// <param name="Checksum">Null if it is unknown.</param>
 sealed record ExchangedPart(string? Checksum, FirmwareOrigin Origin);
 
-/// <summary>The open run that a start has replaced.</summary>
-/// <param name="Name">The name under which libvirt starts the guest.</param>
-sealed record FormerRun(string Name, Guid Id, string? Host, IReadOnlyList<Guid>? Disks, bool? Autostart)
+/// <summary>What a start has replaced in the record, if that says more than that the guest is off.</summary>
+sealed record FormerRun(
+    Guid Id, string? Host, IReadOnlyList<Guid>? Disks, string? Down = null, bool IsStopWanted = false, bool IsClosed = false)
 {
-    public static FormerRun? Of(RegisteredGuest guest) =>
-        guest.Valid is { IsRunning: true } open ? new(guest.Name, open.Run, open.Host, open.RunDisks, open.Autostart) : null;
+    public static FormerRun? Of(GuestRecord record) => record.IsWanted() || record.IsStopWanted
+        ? new(record.Run, record.Host, record.RunDisks, record.Down, record.IsStopWanted, !record.IsRunning) : null;
 
-    public GuestRecord Reopen(GuestRecord record) =>
-        record with { Run = Id, Host = Host, IsRunning = true, RunDisks = Disks, Autostart = Autostart };
+    /// <summary>A stop that was ordered during the start stays.</summary>
+    public GuestRecord Restore(GuestRecord record) => record with
+    {
+        Run = Id, Host = Host, IsRunning = !IsClosed, RunDisks = Disks, Down = record.IsStopWanted ? null : Down,
+        IsStopWanted = IsStopWanted || record.IsStopWanted,
+    };
 }
 
 /// <summary>This host's part in a guest's last run here.</summary>
@@ -30,20 +34,11 @@ sealed record HostRun(Guid Id, Guid Boot, FirmwareFiles Files, RunPhase Phase, b
     /// <summary>What the start had to report. libvirt discards the output of a hook that succeeds.</summary>
     public GuestNotes? Notes { get; init; }
 
-    /// <summary>If QEMU never runs, the record gets this run back, so that the guest stays interrupted.</summary>
+    /// <summary>If QEMU never runs, the record gets this run back, so that the guest stays as it was wanted.</summary>
     public FormerRun? Former { get; init; }
 
-    /// <summary>H23: the hook saw the guest stop while no node answered. Unlike an open phase, this outlasts a reboot.</summary>
+    /// <summary>The hook of version 1.4.0 saw the guest stop while no node answered; see <see cref="RunEnd"/>.</summary>
     public bool HasUnsavedStop { get; init; }
-
-    /// <summary>Runs in the hook's process.</summary>
-    public static void NoteUnsavedStop(GuestFolder folder, DomainXml guest, Guid boot)
-    {
-        if (Read(folder, guest.Uuid, boot) is { Phase: RunPhase.Running } run && !folder.IsStarting(guest.Name))
-        {
-            (run with { HasUnsavedStop = true, Former = null }).Write(folder, guest.Uuid);
-        }
-    }
 
     public static HostRun? Read(GuestFolder folder, Guid guest, Guid boot)
     {

@@ -32,7 +32,7 @@ static class PortabilityCheck
             throw Refusal.Conflict($"guest '{portable.Name}' cannot be registered: {problem}.");
         }
         var warnings = outside.ConvertAll(disk => $"{disk.Target} is not in the pool, so every host needs {disk.Layers[0].Path}");
-        if (devices.Elements().Any(IsOfHost))
+        if (UsesHost(portable))
         {
             warnings.Add("the guest uses a device or directory of this host, and starts only on hosts that have the same");
         }
@@ -69,6 +69,8 @@ static class PortabilityCheck
         }
         return FirmwareFiles.HasForeignNvram(portable) ? "its NVRAM is not a file" : null;
     }
+
+    public static bool UsesHost(DomainXml domain) => domain.Root.Elements("devices").Elements().Any(IsOfHost);
 
     static bool IsOfHost(XElement device) => device.Name.LocalName is "hostdev" or "filesystem"
         || (string?)(device.Attribute("type") ?? device.Element("backend")?.Attribute("type")) is "hostdev" or "passthrough";

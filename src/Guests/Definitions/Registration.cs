@@ -64,6 +64,7 @@ sealed class Registration(
             notes.Warnings.Add("the guest has no TPM state or no UEFI variables yet, so its next start creates them. If it has run with "
                 + "them on another host, unregister it, and register it there");
         }
+        notes.Warnings.AddRange(step.Restart == true ? AllowedHosts.NotesOnMarking(guest) : []);
         if (await local.FindAsync(guest) is not null)
         {
             await local.DefineAsync(guest, notes, keepsEdits: false);
@@ -176,7 +177,10 @@ sealed class Registration(
             return null;
         }
         guest = await store.ChangeAsync(guest, now => RestartMark.With(now.Valid, isMarked));
-        return await local.EditedAsync(guest) is null ? guest.Describe() : null;
+        store.TellSpm(guest);
+        var notes = new GuestNotes();
+        notes.Warnings.AddRange(isMarked ? AllowedHosts.NotesOnMarking(guest) : []);
+        return await local.EditedAsync(guest) is null ? notes.AddTo(guest.Describe()) : null;
     }
 
     /// <summary>A guest volume has the name, so the guest is registered anew. In between, it is an ordinary domain here.</summary>
@@ -195,6 +199,13 @@ sealed class Registration(
         try
         {
             registered = await RegisterAsync(step with { Restart = step.Restart ?? RestartMark.IsIn(guest.Record) });
+            if (guest.Record is { } former && await store.FindAsync(name) is { } renamed)
+            {
+                await store.ChangeAsync(renamed, now => now.Valid with
+                {
+                    StartsAtBoot = former.StartsAtBoot, Order = former.Order, Hosts = former.Hosts, IsStopWanted = former.IsStopWanted,
+                });
+            }
         }
         catch (Refusal failed)
         {

@@ -7,19 +7,21 @@ namespace OvirtSpm.Guests.Definitions;
 /// <param name="Domain">The domain whose node has written the note. That node removes it, also after a crash.</param>
 /// <param name="Run">The run that the restart replaces.</param>
 /// <param name="MemoryBytes">H24: counts as used while the note exists.</param>
-sealed record RestartNote(Guid Guest, Guid Domain, Guid Run, string Host, long MemoryBytes)
+sealed record RestartNote(Guid Guest, Guid Domain, Guid Run, string Host, long MemoryBytes, bool IsHuge = false)
 {
     public static RestartNote? Read(GuestFolder folder, Guid guest) => TryRead(PathOf(folder, guest));
 
     public static List<RestartNote> All(GuestFolder folder) => Directory.Exists(folder.StartNotes)
         ? [.. Directory.GetFiles(folder.StartNotes, "*.restart").Select(TryRead).OfType<RestartNote>()] : [];
 
-    public static bool IsOpen(RegisteredGuest guest, Guid run, string host) =>
-        guest.Record is { IsRunning: true } record && (record.Run, record.Host) == (run, host) && RestartMark.IsIn(record);
+    /// <summary>Whether the record still wants the pool to start the guest in place of this run.</summary>
+    public static bool IsWanted(RegisteredGuest guest, Guid run, string host) =>
+        Restarts.WantedGuest.Of(guest) is { IsStartedByPool: true, Down: not DownCause.Unknown } wanted
+        && (wanted.Run, wanted.Host) == (run, host);
 
-    public void RequireOpenRun(RegisteredGuest guest)
+    public void RequireWanted(RegisteredGuest guest)
     {
-        if (!IsOpen(guest, Run, Host))
+        if (!IsWanted(guest, Run, Host) || guest.Valid.Outside is not null)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is not restarted: it was started, stopped or unmarked in the meantime.");
         }

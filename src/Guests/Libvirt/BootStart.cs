@@ -4,9 +4,9 @@ namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>R47: the start of a guest at boot. The hook defers it if a node is late, and <see cref="DeferredStarts"/> repeats it.</summary>
 /// <remarks>The records are in libvirt's runtime directory, so they last as long as its own record that autostart has run.</remarks>
-sealed class BootStart(DomainXml domain)
+sealed class BootStart(DomainXml domain, string folder = BootStart.Folder)
 {
-    const string Folder = "/run/libvirt/spm", Deferred = ".deferred";
+    public const string Folder = "/run/libvirt/spm", Deferred = ".deferred";
 
     /// <summary>Lists the guests that libvirt-guests stopped at shutdown, until it has tried to start them all.</summary>
     const string GuestList = "/var/lib/libvirt/libvirt-guests";
@@ -35,8 +35,7 @@ sealed class BootStart(DomainXml domain)
         }
         try
         {
-            Directory.CreateDirectory(Folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            File.WriteAllText(PathOf(".seen"), "");
+            MarkAsSeen();
             if (File.Exists(GuestList) && File.ReadAllText(GuestList).Contains($"{domain.Uuid}", StringComparison.Ordinal))
             {
                 File.WriteAllText(PathOf(".listed"), "");
@@ -50,6 +49,13 @@ sealed class BootStart(DomainXml domain)
         }
     }
 
+    /// <summary>Keeps the hook from taking the next start for the one at boot.</summary>
+    public void Cancel()
+    {
+        MarkAsSeen();
+        Clear();
+    }
+
     public void Defer(string xml) => FileReplacement.WriteUnflushed(PathOf(Deferred), xml);
 
     public void Clear()
@@ -60,5 +66,11 @@ sealed class BootStart(DomainXml domain)
         }
     }
 
-    string PathOf(string suffix) => $"{Folder}/{domain.Uuid}{suffix}";
+    void MarkAsSeen()
+    {
+        Directory.CreateDirectory(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        File.WriteAllText(PathOf(".seen"), "");
+    }
+
+    string PathOf(string suffix) => $"{folder}/{domain.Uuid}{suffix}";
 }

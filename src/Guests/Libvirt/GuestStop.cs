@@ -56,9 +56,9 @@ sealed class GuestStop(AttachmentService disks, ManagedDisks managed, SavedGuest
     public async Task EndAsync(string guest, IReadOnlyList<Attachment> attachments)
     {
         var domain = LibvirtAddress.DomainOf(guest)!.Value;
-        if (attachments.Any(one => disks.List.Current(one) is { HasEnded: false }))
+        if (attachments.FirstOrDefault(one => disks.List.Current(one) is { HasEnded: false }) is { } open)
         {
-            await definitions.EndAsync(domain);
+            await definitions.EndAsync(domain, open.GuestName ?? "");
         }
         await saved.EndAsync(domain, attachments);
         disks.List.Update(attachments, one => one with { HasEnded = true });

@@ -46,7 +46,10 @@ interface ILibvirtDomains
     /// <summary>Kills the guest's QEMU.</summary>
     Task DestroyAsync(Guid guest);
 
-    Task EnableAutostartAsync(Guid guest);
+    /// <summary>Presses the guest's power button.</summary>
+    Task ShutDownAsync(Guid guest);
+
+    Task SetAutostartAsync(Guid guest, bool isOn);
 
     /// <param name="content">The entry's text or attributes. Null removes it.</param>
     Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content);

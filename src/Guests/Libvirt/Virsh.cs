@@ -14,7 +14,8 @@ static class Virsh
     /// <summary>A query has a time limit. A change has none, because libvirt would carry it out even without its client.</summary>
     public static async Task<string> CallAsync(params string[] words)
     {
-        using var limit = new CancellationTokenSource(words[0] is "dumpxml" or "list" ? QueryLimit : Timeout.InfiniteTimeSpan);
+        var isQuery = words[0] is "dumpxml" or "list" or "hostname" or "net-list" or "secret-list";
+        using var limit = new CancellationTokenSource(isQuery ? QueryLimit : Timeout.InfiniteTimeSpan);
         try
         {
             return await HostTool.RunAsync("libvirt-clients", "virsh", ["--connect=qemu:///system", .. words], limit.Token);

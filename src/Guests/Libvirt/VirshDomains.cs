@@ -42,7 +42,9 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task DestroyAsync(Guid guest) => Virsh.RunAsync("destroy", $"{guest}");
 
-    public Task EnableAutostartAsync(Guid guest) => Virsh.RunAsync("autostart", $"{guest}");
+    public Task ShutDownAsync(Guid guest) => Virsh.RunAsync("shutdown", $"{guest}");
+
+    public Task SetAutostartAsync(Guid guest, bool isOn) => Virsh.RunAsync("autostart", $"{guest}", isOn ? [] : ["--disable"]);
 
     public Task SetMetadataAsync(Guid guest, DomainPart part, XName entry, object? content)
     {

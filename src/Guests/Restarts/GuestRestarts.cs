@@ -4,7 +4,7 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>Connects the parts that restart the marked guests of a failed host, and runs their loops.</summary>
+/// <summary>Connects the parts that keep the marked guests running, and runs their loops.</summary>
 sealed class GuestRestarts
 {
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
@@ -15,19 +15,19 @@ sealed class GuestRestarts
     readonly RestartLoop loop;
     readonly ReadinessWatch readiness;
     readonly StaleGuests stale;
+    readonly GuestFit fit;
 
-    /// <param name="start">Defines and starts a registered guest.</param>
     public GuestRestarts(
-        AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, OtherDomains others, GuestFolder folder,
-        RestartHost machine, Func<Guid, Task<DefinitionReply>> start)
+        AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, RunEnds ends, OtherDomains others,
+        HostSilence silence, GuestFolder folder, RestartHost machine, GuestStarts starts)
     {
-        (this.disks, host, this.folder) = (disks, disks.Host, folder);
-        var room = new HostRoom(host, folder, machine);
-        Silence = new HostSilence(host);
+        (this.disks, host, this.folder, Silence) = (disks, disks.Host, folder, silence);
+        fit = new GuestFit(host, store, machine, folder);
+        var room = new HostRoom(host, folder, machine, fit);
         HeldDisks = new HeldDisks(disks, sources);
-        Target = new RestartTarget(disks, store, sources, runs, HeldDisks, room, folder, start);
-        var survey = new RestartSurvey(host, store, Silence, others, machine, Target);
-        loop = new RestartLoop(host, Silence, survey);
+        Target = new RestartTarget(disks, store, sources, runs, ends, HeldDisks, room, folder, starts);
+        var survey = new RestartSurvey(host, store, silence, others, machine, Target);
+        loop = new RestartLoop(host, store, silence, survey);
         readiness = new ReadinessWatch(host, survey, room);
         stale = new StaleGuests(host, store, runs, HeldDisks);
     }
@@ -46,6 +46,7 @@ sealed class GuestRestarts
         return Task.WhenAll(
             disks.EveryAsync("restarting guests", Tick, loop.StepAsync, stop),
             disks.EveryAsync("destroying stale guests", 5 * Tick, stale.DestroyAllAsync, stop),
+            disks.EveryAsync("checking which guests fit", 15 * Tick, fit.StepAsync, stop),
             disks.EveryAsync("checking the readiness for restarts", 15 * Tick, readiness.StepAsync, stop));
     }
 

@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
@@ -6,54 +7,58 @@ using OvirtSpm.Linux.Processes;
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>H24: whether this host receives restarted guests, and how much memory it has for them.</summary>
-sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine)
+sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine, GuestFit fit)
 {
+    public const string NoFenceAgent = "a fence agent for that host is missing. Create its file in /etc/spm/fence on every other host";
+
     const int UsablePercent = 90, LockAttempts = 500;
 
     static readonly TimeSpan LockPause = TimeSpan.FromMilliseconds(20);
 
     /// <summary>H28: why <c>restartGuests</c> has no effect; null if it has, or is not set.</summary>
-    /// <remarks>The stored configuration also shows a Pacemaker that has yet to start.</remarks>
-    public string? Rival
+    public string? Rival => machine.Receives && folder.Manager is { } manager ? $"{manager} manages its guests" : null;
+
+    /// <returns>Why this host could not fence another one; null if it could, or if the domain needs no fence.</returns>
+    public static string? FenceProblemOf(LiveHost host, HostRecord other)
     {
-        get
+        if (host.Volumes.AreFiles)
         {
-            if (!machine.Receives)
-            {
-                return null;
-            }
-            if (Directory.Exists($"{folder.Root}/etc/pve"))
-            {
-                return "Proxmox VE manages its guests";
-            }
-            var configuration = $"{folder.Root}/var/lib/pacemaker/cib/cib.xml";
-            var hasGuests = File.Exists(configuration)
-                && File.ReadAllText(configuration).Contains("type=\"VirtualDomain\"", StringComparison.Ordinal);
-            return hasGuests ? "Pacemaker manages its guests" : null;
+            return null;
         }
+        if (!host.Volumes.Claims.CanFence(other))
+        {
+            return NoFenceAgent;
+        }
+        return host.Volumes.Claims.WhyUnusable(other) is { } why ? $"a fence file for that host cannot be used: {why}" : null;
     }
+
+    public static string TooLittle(GuestMemory memory) => $"it has too little {memory.Kind} left";
 
     public RestartRoomReply Describe()
     {
-        var objection = Objection();
-        return new(objection is null ? FreeBytes() : 0, objection) { CanFenceSpm = CanFenceSpm() };
+        var objection = Objection() ?? (fit.IsLibvirtSilent ? GuestNeed.Libvirt.Lack : null);
+        var (ordinary, huge) = objection is null ? FreeBytes() : default;
+        var problem = WhyNoFenceOfSpm();
+        return new(ordinary, objection)
+        {
+            FreeHugeBytes = huge, Unfit = fit.Unfit, IsInMaintenance = host.Membership.Preferences.Maintenance,
+            CanFenceSpm = problem is null, FenceProblem = problem,
+        };
     }
 
-    public string? Objection()
+    /// <returns>Null if this host admits the guest now.</returns>
+    public async Task<string?> WhyNotAsync(DomainXml definition, RestartNote guest)
     {
-        if (!machine.Receives)
+        if (Objection() is { } objection)
         {
-            return "its node.json lacks \"restartGuests\": true";
+            return objection;
         }
-        if (host.Membership.Preferences.Maintenance)
+        if (!Fits(guest))
         {
-            return "it is in maintenance mode";
+            return TooLittle(new(guest.MemoryBytes, guest.IsHuge));
         }
-        return Rival ?? (folder.HasLibvirt ? null : "its libvirt is not running");
+        return machine.IsStopping() ? "it is shutting down" : await fit.WhyNotAsync(definition, IsLastHost(guest));
     }
-
-    /// <summary>The guest has fitted on its last host before.</summary>
-    public bool Fits(RestartNote guest) => guest.Host == host.Membership.Identity.Name || guest.MemoryBytes <= FreeBytes();
 
     /// <summary>Writes the guest's note if it fits. The nodes of all domains take turns, so that no memory is promised twice.</summary>
     public async Task<bool> TryReserveAsync(RestartNote guest)
@@ -67,25 +72,47 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine)
         return true;
     }
 
-    bool? CanFenceSpm()
+    string? Objection()
     {
-        var spm = host.Node().KnownHosts().FirstOrDefault(one => one.Role == "spm" && one.HostId != host.Id);
-        if (spm is null || host.Volumes.AreFiles || host.Membership.RecordOf(spm.HostId, spm.Generation) is not { } record)
+        if (!machine.Receives)
         {
-            return null;
+            return "its node.json lacks \"restartGuests\": true";
         }
-        return host.Volumes.Claims.CanFence(record);
+        if (host.Membership.Preferences.Maintenance)
+        {
+            return "it is in maintenance mode";
+        }
+        return Rival ?? (folder.HasLibvirt ? null : "its libvirt is not running");
     }
 
-    long FreeBytes()
+    bool IsLastHost(RestartNote guest) => guest.Host == host.Membership.Identity.Name;
+
+    /// <summary>The guest has fitted on its last host before.</summary>
+    bool Fits(RestartNote guest)
+    {
+        var (ordinary, huge) = FreeBytes();
+        return IsLastHost(guest) || guest.MemoryBytes <= (guest.IsHuge ? huge : ordinary);
+    }
+
+    string? WhyNoFenceOfSpm()
+    {
+        var spm = host.Node().KnownHosts().FirstOrDefault(one => one.Role == "spm" && one.HostId != host.Id);
+        return spm is not null && host.Membership.RecordOf(spm.HostId, spm.Generation) is { } record ? FenceProblemOf(host, record) : null;
+    }
+
+    /// <summary>The host itself needs none of the huge pages.</summary>
+    (long Ordinary, long Huge) FreeBytes()
     {
         // A note is removed only after its guest runs, so reading the notes first misses no guest.
-        var used = RestartNote.All(folder).ToDictionary(note => note.Guest, note => note.MemoryBytes);
+        var used = RestartNote.All(folder).ToDictionary(note => note.Guest, note => new GuestMemory(note.MemoryBytes, note.IsHuge));
         foreach (var running in LibvirtFiles.In(LibvirtFiles.RunningFolder(folder.Root), "*.xml"))
         {
             used[running.Uuid] = GuestMemory.Of(running);
         }
-        return (machine.MemoryBytes() / 100 * UsablePercent) - used.Values.Sum();
+        long Used(bool isHuge) => used.Values.Where(memory => memory.IsHuge == isHuge).Sum(memory => memory.Bytes);
+
+        var (total, huge) = machine.MemoryBytes();
+        return (((total - huge) / 100 * UsablePercent) - Used(isHuge: false), huge - Used(isHuge: true));
     }
 
     async Task<FileStream> LockAsync()

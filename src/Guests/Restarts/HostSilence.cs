@@ -42,12 +42,33 @@ sealed class HostSilence(LiveHost host)
             {
                 hosts.Add(new(view.Id, record.Name, record.Url, presence)
                 {
-                    IsSeen = IsSeen(view), IsInMaintenance = record.Maintenance,
-                    CanBeCutOff = view.Id == host.Id || host.Volumes.AreFiles || host.Volumes.Claims.CanFence(record),
+                    Record = record, Generation = view.Generation, IsSeen = IsSeen(view), IsInMaintenance = record.Maintenance,
                 });
             }
         }
         return (hosts, string.Join(',', signature));
+    }
+
+    public async Task<RestartSite> SiteOfAsync(IReadOnlyList<WantedGuest> guests) =>
+        new((await ReadAsync()).Hosts, guests, host.Clock.GetUtcNow(), SteadyFor) { AreFiles = host.Volumes.AreFiles };
+
+    /// <summary>H29: whether the last boot of a host that does not renew is fenced, or the host is confirmed dead.</summary>
+    public async Task<bool> IsGoneAsync(HostStanding member) => member.Presence != Presence.Renewing
+        && (host.Volumes.IsFenced(member.Record!)
+            || await new MemberRecordStore(host.Membership.ControlArea).IsClosedAsync(member.Id, member.Generation));
+
+    /// <returns>The names of the members for which <see cref="IsGoneAsync"/> holds.</returns>
+    public async Task<List<string>> GoneAsync()
+    {
+        List<string> names = [];
+        foreach (var member in (await ReadAsync()).Hosts)
+        {
+            if (await IsGoneAsync(member))
+            {
+                names.Add(member.Name);
+            }
+        }
+        return names;
     }
 
     /// <summary>A host that has died while it joined has only the record of its former generation.</summary>

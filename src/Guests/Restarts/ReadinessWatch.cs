@@ -34,7 +34,7 @@ sealed class ReadinessWatch(LiveHost host, RestartSurvey survey, HostRoom room)
         // Until then, such a host is presumed to have room for all guests.
         HostStanding Presumed(HostStanding member) =>
             absentSince.TryGetValue(member.Id, out var since) && host.Clock.GetElapsedTime(since) < Absence
-                ? member with { Presence = Presence.Renewing, Room = new(long.MaxValue) } : member;
+                ? member with { Presence = Presence.Renewing, Room = new(long.MaxValue / 2) } : member;
         return [.. RestartReadiness.Of(site with { Hosts = [.. site.Hosts.Select(Presumed)] })];
     }
 }

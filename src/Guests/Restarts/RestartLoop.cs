@@ -3,9 +3,9 @@ using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>The SPM's search for guests that are down. It restarts the marked ones, and reports the others.</summary>
-/// <remarks>Only a change of a host interrupts a guest, so an idle pool is not surveyed.</remarks>
-sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey survey)
+/// <summary>The SPM's search for guests that are not as they are wanted. It starts those that it may, and reports the others.</summary>
+/// <remarks>A guest goes down only with a change of a host or of its record, so an idle pool is not surveyed.</remarks>
+sealed class RestartLoop(LiveHost host, DefinitionStore store, HostSilence silence, RestartSurvey survey)
 {
     static readonly TimeSpan Urgent = TimeSpan.FromSeconds(2), Usual = TimeSpan.FromSeconds(15), Idle = TimeSpan.FromMinutes(10);
 
@@ -14,14 +14,14 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
     /// <summary>A fence, the revocation of NFS locks, or a rebooted host's release of its disks follows within this time.</summary>
     static readonly TimeSpan Aftermath = TimeSpan.FromMinutes(3);
 
-    /// <summary>When each run was first found down.</summary>
+    /// <summary>When each run was first found not to be as it is wanted.</summary>
     Dictionary<Guid, long> downSince = [];
     string? signature;
     long changedAt, surveyedAt, troubledAt;
-    bool hasOpenRuns;
+    bool hasWantedGuests;
     Task lastRound = Task.CompletedTask;
 
-    /// <summary>A marked guest is down, or its host is silent. Such a host may stop answering without any change on the storage.</summary>
+    /// <summary>The pool waits to start a guest, or its host is silent. Such a host may go off without a change on the storage.</summary>
     bool isUrgent;
 
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
@@ -39,10 +39,10 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
             // While the SPM's own storage fails, every host seems silent.
             return;
         }
-        var (_, current) = await silence.ReadAsync();
+        var current = $"{(await silence.ReadAsync()).Signature} {SignatureOfGuests()}";
         if (current != signature)
         {
-            (signature, hasOpenRuns) = (current, true);
+            (signature, hasWantedGuests) = (current, true);
             changedAt = troubledAt = host.Clock.GetTimestamp();
         }
         else if (host.Clock.GetElapsedTime(surveyedAt) < Interval())
@@ -53,7 +53,7 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         }
         try
         {
-            lastRound = RunRoundAsync();
+            lastRound = RunRoundsAsync();
             await lastRound;
         }
         finally
@@ -62,18 +62,11 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         }
     }
 
-    static WarningReply WarningOf(WaitingGuest guest)
+    /// <summary>A host that changes such a record tells the SPM. If that is lost, the node's next scan finds the change.</summary>
+    string SignatureOfGuests()
     {
-        var run = guest.Run;
-        var text = run.IsMarked
-            ? $"guest '{run.Name}' is down after a failure of '{run.Host}', and is not restarted now: {guest.Why!.TrimEnd('.')}"
-            : $"guest '{run.Name}' was interrupted by a failure of '{run.Host}', and is still off";
-        var needsStart = !run.IsMarked || RestartAttempt.AreExhausted(run.Attempts);
-        var advice = needsStart ? $". Start it with 'spm guest start {Shell.Word(run.Name)}'" : "";
-        return new(run.IsMarked ? WarningReply.Bad : WarningReply.Care, text + advice)
-        {
-            Code = ProblemCode.GuestInterrupted, Guest = run.Name,
-        };
+        var unsettled = store.Seen.Where(guest => guest.Record is { Down: not null } or { IsStopWanted: true, IsRunning: true });
+        return string.Join(',', unsettled.Select(guest => $"{guest.Record!.Run} {guest.Record.Down}").Order(StringComparer.Ordinal));
     }
 
     TimeSpan Interval()
@@ -86,31 +79,47 @@ sealed class RestartLoop(LiveHost host, HostSilence silence, RestartSurvey surve
         {
             return Retry;
         }
-        return hasOpenRuns && host.Clock.GetElapsedTime(troubledAt) < Aftermath ? Usual : Idle;
+        return hasWantedGuests && host.Clock.GetElapsedTime(troubledAt) < Aftermath ? Usual : Idle;
     }
 
-    async Task RunRoundAsync()
+    async Task RunRoundsAsync()
     {
         var began = host.Clock.GetTimestamp();
         List<string> unread = [];
-        var site = await survey.ReadAsync(unread);
-        hasOpenRuns = site.Runs.Count > 0;
-        using var round = new RestartRound(
-            site, survey.NodeOf, run => host.Clock.GetElapsedTime(downSince.GetValueOrDefault(run.Id, began)));
-        var waiting = await round.RunAsync();
-        var troubled = site.Runs.Where(run => site.Find(run.Host)?.Presence == Presence.Silent).Concat(waiting.Select(guest => guest.Run));
-        isUrgent = troubled.Any(run => run.IsMarked);
-        troubledAt = troubled.Any() ? host.Clock.GetTimestamp() : troubledAt;
+        var (site, waiting, hasFenced) = await RunRoundAsync(unread);
+        if (hasFenced)
+        {
+            (site, waiting, _) = await RunRoundAsync(unread);
+        }
+        hasWantedGuests = site.Guests.Count > 0;
+        var exposed = site.Guests.Where(guest => guest.IsOpen && site.Find(guest.Host) is { Presence: not Presence.Renewing }).ToList();
+        isUrgent = exposed.Exists(guest => guest.IsStartedByPool && site.Find(guest.Host)!.Presence == Presence.Silent)
+            || waiting.Exists(decision => decision.Guest.IsStartedByPool);
+        if (exposed is not [] || waiting is not [])
+        {
+            troubledAt = host.Clock.GetTimestamp();
+        }
         // The records and the disks are not read at one instant, so a guest that has just stopped can seem down once.
-        var confirmed = waiting.Where(guest => guest.Why is not null && downSince.ContainsKey(guest.Run.Id));
-        var warnings = confirmed.Select(WarningOf).ToList();
+        var confirmed = waiting.Where(decision => downSince.ContainsKey(decision.Guest.Run));
+        var warnings = confirmed.Select(decision => GuestWarnings.Of(decision, site)).OfType<WarningReply>().ToList();
         warnings.Except(Warnings).ToList().ForEach(warning => host.Log.Warn(warning.Text));
         Warnings = warnings;
-        var runs = waiting.Select(guest => guest.Run.Id).Distinct();
+        var runs = waiting.Select(decision => decision.Guest.Run).Distinct();
         downSince = runs.ToDictionary(run => run, run => downSince.GetValueOrDefault(run, began));
         if (unread is [var first, ..])
         {
             throw Refusal.Unavailable(first);
         }
     }
+
+    async Task<(RestartSite Site, List<RestartDecision> Waiting, bool HasFenced)> RunRoundAsync(List<string> unread)
+    {
+        var site = await survey.ReadAsync(unread);
+        site = site with { Guests = [.. site.Guests.Select(guest => guest with { DownFor = DownFor(guest) })] };
+        var round = new RestartRound(site, survey.NodeOf);
+        var waiting = await round.RunAsync();
+        return (site, waiting, round.HasFenced);
+    }
+
+    TimeSpan DownFor(WantedGuest guest) => downSince.TryGetValue(guest.Run, out var since) ? host.Clock.GetElapsedTime(since) : default;
 }

@@ -1,51 +1,41 @@
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>What happens next with a guest that is down.</summary>
-/// <param name="Targets">The hosts to try, in order. Empty if the guest is not restarted now.</param>
-/// <param name="Why">Why there is no target.</param>
-sealed record RestartDecision(OpenRun Run, IReadOnlyList<HostStanding> Targets, string? Why = null);
+/// <summary>What happens next with a guest that is not as it is wanted.</summary>
+/// <param name="Targets">The hosts to try, in order. Empty if the guest is not started now.</param>
+/// <param name="Why">Why the pool does not start a guest that it otherwise would.</param>
+sealed record RestartDecision(WantedGuest Guest, GuestStanding Standing, IReadOnlyList<HostStanding> Targets, string? Why = null)
+{
+    /// <summary>The guest only has to wait, so the guests of later orders wait too.</summary>
+    public bool IsPending { get; init; }
+}
 
 /// <summary>Decides which guests are restarted, where, and which hosts may be fenced for that. It depends only on its arguments.</summary>
 static class RestartPlan
 {
-    /// <summary>H21: the time that a host gets to boot after a power cut.</summary>
+    /// <summary>H21: the time that a host gets to boot after a power cut or a shutdown.</summary>
     public static readonly TimeSpan BootTime = TimeSpan.FromMinutes(10);
 
-    /// <summary>The largest guests come first, because small ones still fit afterwards.</summary>
+    /// <summary>Lets the host free the memory of the QEMU that has crashed.</summary>
+    static readonly TimeSpan CrashPause = TimeSpan.FromSeconds(10);
+
     public static List<RestartDecision> Of(RestartSite site)
     {
-        var free = FreeMemory(site);
-        var down = site.Runs.Where(run => IsDown(site, run)).OrderByDescending(run => run.MemoryBytes);
-        return [.. down.ThenBy(run => run.Name, StringComparer.Ordinal).Select(run => Decide(site, run, free))];
-    }
-
-    public static bool IsDown(RestartSite site, OpenRun run)
-    {
-        if (run.Writers is not { } writers)
+        var placement = new Placement(site.Hosts);
+        List<RestartDecision> decisions = [];
+        foreach (var guest in Placement.InTurn(site.Guests))
         {
-            // Only the guest's host can tell, so a host that renews is asked.
-            return run.IsMarked && (site.Find(run.Host)?.Presence == Presence.Renewing || !MayRun(site, run, run.Host));
+            var standing = GuestStanding.Of(guest, site);
+            if (standing.State is Standing.Running or Standing.Stopped)
+            {
+                continue;
+            }
+            var isStarted = standing.State == Standing.Down && guest.IsStartedByPool;
+            decisions.Add(isStarted ? Decide(site, guest, standing, placement) : new(guest, standing, []));
         }
-        if (writers.Any(writer => MayRun(site, run, writer)))
-        {
-            return false;
-        }
-        // The problem of a lost host already names the disks of its unmarked guests.
-        return run.IsMarked || !writers.Contains(run.Host);
+        return decisions;
     }
-
-    /// <summary>H20: whether a host that has a guest's disks may still be running that guest.</summary>
-    public static bool MayRun(RestartSite site, OpenRun run, string holder) => site.Find(holder) switch
-    {
-        { Presence: Presence.Renewing } => true,
-        { Presence: Presence.Silent } silent => silent.ShowsLife,
-        // In a directory, the entries of a host that was powered off after its node had stopped outlast later runs.
-        { Presence: Presence.Left } => holder == run.Host,
-        _ => false,
-    };
 
     /// <returns>Null if the host must not be fenced.</returns>
     public static FenceOrder? FenceOf(RestartSite site, string holder)
@@ -64,62 +54,68 @@ static class RestartPlan
         return new FenceOrder(holder, OnlyIfOff: 2 * members.Count(one => one.Presence == Presence.Silent) > members.Count);
     }
 
-    public static Dictionary<int, long> FreeMemory(RestartSite site) =>
-        site.Hosts.Where(host => host.Receives).ToDictionary(host => host.Id, host => host.Room!.FreeBytes);
-
-    /// <summary>Says why each host that renews receives no guest.</summary>
-    public static string WhyNoHost(IEnumerable<HostStanding> hosts)
-    {
-        var reasons = hosts.Where(host => host.Presence == Presence.Renewing)
-            .GroupBy(host => host.Room?.Objection ?? "it does not answer")
-            .Select(same => $"{Words.Names([.. same.Select(host => host.Name)])}: {same.Key}").ToList();
-        return reasons is [] ? "no other host is running" : $"no host receives restarted guests ({string.Join("; ", reasons)})";
-    }
-
     static bool MayBeBooting(RestartSite site, HostStanding host) =>
-        host is { Presence: Presence.Silent, IsSeen: false } && site.SteadyFor < BootTime;
+        host is { Presence: Presence.Silent, IsSeen: false, IsGone: false } && site.SteadyFor < BootTime;
 
-    static RestartDecision Decide(RestartSite site, OpenRun run, Dictionary<int, long> free)
+    static RestartDecision Decide(RestartSite site, WantedGuest guest, GuestStanding standing, Placement placement)
     {
-        if (WhyNotNow(site, run) is { } why)
+        if (WhyHeldBack(site, guest) is { } why)
         {
-            return new(run, [], why);
+            return new(guest, standing, [], why);
         }
-        var receivers = site.Hosts.Where(host => host.Receives).ToList();
-        if (receivers is [])
+        if (WhyPending(site, guest) is { } wait)
         {
-            return new(run, [], WhyNoHost(site.Hosts));
+            return new(guest, standing, [], wait) { IsPending = true };
         }
-        // H24: the guest has fitted on its last host. H25: a host on which a start has failed comes last.
-        var targets = receivers.Where(host => host.Name == run.Host || free[host.Id] >= run.MemoryBytes)
-            .OrderBy(host => run.Attempts.Any(attempt => attempt.Host == host.Name))
-            .ThenBy(host => host.Name != run.Host)
-            .ThenByDescending(host => free[host.Id])
-            .ThenBy(host => host.Id).ToList();
-        if (targets is [])
-        {
-            return new(run, [], $"no receiving host has {SizeText.Format(run.MemoryBytes)} of memory left");
-        }
-        free[targets[0].Id] -= run.MemoryBytes;
-        return new(run, targets);
+        // Only the last host has the saved memory, and autostart means no other host.
+        var staysHome = guest.Down == DownCause.Saved || !guest.IsMarked;
+        var (targets, whyNot) = placement.Place(staysHome ? guest with { Hosts = [guest.Host] } : guest);
+        return new(guest, standing, targets, whyNot is null ? null : $"{whyNot}. {StartAdvice(guest)}");
     }
 
-    static string? WhyNotNow(RestartSite site, OpenRun run)
+    static string StartAdvice(WantedGuest guest)
     {
-        if (!run.IsMarked)
+        var command = $"'spm guest start {Shell.Word(guest.Name)}'";
+        return guest.Down == DownCause.Saved
+            ? $"Resume it on '{guest.Host}' with {command}" : $"To start it on a host, run {command} there";
+    }
+
+    static string? WhyHeldBack(RestartSite site, WantedGuest guest)
+    {
+        // H32: even its own host would get the pool's definition.
+        if (guest.Outside is { } drive)
         {
-            return "it is not marked for restarts";
+            return $"its newest data is not in the pool, but in {drive}. {OutsideData.Advice(guest.Name, guest.Host)}";
         }
-        if (RestartAttempt.AreExhausted(run.Attempts))
+        if (RestartAttempt.AreExhausted(guest.Attempts))
         {
-            return $"it has used up its {RestartAttempt.Limit} attempts, which 'spm events' shows";
+            return $"it has used up its {RestartAttempt.Limit} attempts, which 'spm events' shows. {StartAdvice(guest)}";
         }
-        if (RestartAttempt.IsTooSoon(run.Attempts, site.Now))
+        if (RestartAttempt.IsTooSoon(guest.Attempts, site.Now))
         {
-            return $"its restart on '{run.Attempts[^1].Host}' has failed or has not lasted, as 'spm events' shows. The next attempt "
-                + $"follows after {RestartAttempt.Gap.TotalMinutes:0} minutes";
+            return $"its restart on '{guest.Attempts[^1].Host}' has not lasted, as 'spm events' shows. The next attempt follows after "
+                + $"{RestartAttempt.Gap.TotalMinutes:0} minutes";
         }
-        var holders = (run.Writers ?? [run.Host]).Select(site.Find).OfType<HostStanding>();
+        return null;
+    }
+
+    static string? WhyPending(RestartSite site, WantedGuest guest)
+    {
+        if (guest.Answer is { Outcome: RestartOutcome.Waits } answer)
+        {
+            return answer.Why;
+        }
+        if (guest.Down == DownCause.Crashed)
+        {
+            return guest.DownFor < CrashPause ? $"the pool waits {CrashPause.TotalSeconds:0} s after a crash" : null;
+        }
+        if (!guest.IsOpen)
+        {
+            var isAway = guest.Answer is null && site.Find(guest.Host) is { IsGone: false };
+            return isAway && guest.DownFor < BootTime
+                ? $"'{guest.Host}' gets {BootTime.TotalMinutes:0} minutes to boot. {StartAdvice(guest)}" : null;
+        }
+        var holders = (guest.Writers ?? [guest.Host]).Select(site.Find).OfType<HostStanding>();
         return holders.FirstOrDefault(host => MayBeBooting(site, host)) is { } booting
             ? $"'{booting.Name}' has not been seen since the SPM's storage returned, so it gets {BootTime.TotalMinutes:0} minutes to boot"
             : null;

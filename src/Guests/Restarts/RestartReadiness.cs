@@ -8,53 +8,48 @@ static class RestartReadiness
 {
     public static IEnumerable<string> Of(RestartSite site)
     {
-        var byHost = site.Runs.Where(run => run.IsMarked).GroupBy(run => run.Host);
-        foreach (var guests in byHost.OrderBy(one => one.Key, StringComparer.Ordinal))
+        // A guest that may run only on its own host is not meant to survive that host.
+        var movable = site.Guests.Where(guest => guest.Hosts?.Any(name => name != guest.Host) != false);
+        foreach (var guests in movable.GroupBy(guest => guest.Host).OrderBy(one => one.Key, StringComparer.Ordinal))
         {
             if (site.Find(guests.Key) is not { Presence: Presence.Renewing } host)
             {
                 continue;
             }
-            foreach (var (affected, why) in ProblemsOf(site, host, [.. guests]).Where(problem => problem.Guests is not []))
+            foreach (var same in ProblemsOf(site, host, guests).GroupBy(problem => problem.Why, problem => problem.Guest.Name))
             {
-                yield return $"{Words.Named("guest", [.. affected.Select(run => run.Name).Order(StringComparer.Ordinal)])} could not be "
-                    + $"restarted if '{host.Name}' failed: {why}";
+                yield return $"{Words.Named("guest", [.. same.Order(StringComparer.Ordinal)])} could not be restarted if '{host.Name}' "
+                    + $"failed: {same.Key}";
             }
         }
     }
 
-    static IEnumerable<(List<OpenRun> Guests, string Why)> ProblemsOf(RestartSite site, HostStanding host, List<OpenRun> guests)
+    static IEnumerable<(WantedGuest Guest, string Why)> ProblemsOf(RestartSite site, HostStanding host, IEnumerable<WantedGuest> guests)
     {
-        if (!host.CanBeCutOff)
+        var placement = new Placement([.. site.Hosts.Where(other => other != host)]);
+        foreach (var guest in Placement.InTurn(guests))
         {
-            yield return (guests, "a fence agent for that host is missing. Create its file in /etc/spm/fence on every other host");
-        }
-        yield return (guests.FindAll(run => RestartAttempt.AreExhausted(run.Attempts)),
-            $"the {RestartAttempt.Limit} attempts of a day are used up. 'spm guest start' on that host renews them");
-        var rest = site with { Hosts = [.. site.Hosts.Where(other => other != host)] };
-        var free = RestartPlan.FreeMemory(rest);
-        if (free.Count == 0)
-        {
-            yield return (guests, RestartPlan.WhyNoHost(rest.Hosts));
-            yield break;
-        }
-        yield return (WithoutRoom(guests, free), "the receiving hosts have too little memory left");
-    }
-
-    /// <summary>Places the guests as <see cref="RestartPlan"/> would.</summary>
-    static List<OpenRun> WithoutRoom(List<OpenRun> guests, Dictionary<int, long> free)
-    {
-        List<OpenRun> left = [];
-        foreach (var run in guests.OrderByDescending(run => run.MemoryBytes))
-        {
-            var (target, bytes) = free.MaxBy(one => one.Value);
-            if (bytes < run.MemoryBytes)
+            if (host.FenceProblem is { } problem)
             {
-                left.Add(run);
-                continue;
+                yield return (guest, problem);
             }
-            free[target] -= run.MemoryBytes;
+            if (host.IsInMaintenance && !site.AreFiles)
+            {
+                yield return (guest, "that host is in maintenance mode, so it would not be fenced. Move its guests away, or run "
+                    + $"'spm host maintenance {Shell.Word(host.Name)} off'");
+            }
+            if (RestartAttempt.AreExhausted(guest.Attempts))
+            {
+                yield return (guest, $"the {RestartAttempt.Limit} attempts of a day are used up. 'spm guest start' there renews them");
+            }
+            if (guest.Outside is { } drive)
+            {
+                yield return (guest, $"the newest data is not in the pool, but in {drive}. Merge or import that drive");
+            }
+            if (placement.Place(guest).Why is { } why)
+            {
+                yield return (guest, why);
+            }
         }
-        return left;
     }
 }

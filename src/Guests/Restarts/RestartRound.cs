@@ -1,99 +1,113 @@
+using System.Collections.Concurrent;
+
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>A guest that is still down after a round.</summary>
-/// <param name="Why">Null while it is unknown whether the guest is down at all.</param>
-sealed record WaitingGuest(OpenRun Run, string? Why);
-
 /// <summary>Carries out the decisions of one <see cref="RestartPlan"/>.</summary>
-/// <param name="downFor">For how long the SPM has known that a run is down.</param>
-sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> nodeOf, Func<OpenRun, TimeSpan> downFor) : IDisposable
+sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> nodeOf)
 {
     const int StartsPerHost = 4;
 
-    /// <summary>H23: the time in which a host that renews saves a stop that it has recorded locally.</summary>
-    static readonly TimeSpan SaveTime = TimeSpan.FromMinutes(1);
+    /// <summary>A guest that has waited for longer no longer holds up those of later orders.</summary>
+    static readonly TimeSpan OrderWait = TimeSpan.FromMinutes(2);
 
-    readonly SemaphoreSlim turns = new(StartsPerHost * Math.Max(1, site.Hosts.Count(host => host.Receives)));
+    readonly ConcurrentDictionary<int, SemaphoreSlim> turns = [];
 
-    public void Dispose() => turns.Dispose();
+    /// <summary>A fence has released disks, so another survey can find the evidence for their guests.</summary>
+    public bool HasFenced { get; private set; }
 
-    public async Task<List<WaitingGuest>> RunAsync()
+    /// <returns>The guests that are still not as they are wanted, each with the reason.</returns>
+    public async Task<List<RestartDecision>> RunAsync()
     {
-        var decisions = RestartPlan.Of(site);
-        var replies = await Task.WhenAll(decisions.Select(RestartAsync));
-        // H20: a target has admitted these guests. One request serves all guests that wait for the same host in the same domain.
-        var fences = replies.Index().SelectMany(one => one.Item?.Holders ?? [], (one, holder) => (one.Index, Holder: holder))
-            .DistinctBy(one => one.Holder).Select(one => (one.Index, Order: RestartPlan.FenceOf(site, one.Holder.Host)))
-            .Where(one => one.Order is not null).Distinct().ToList();
-        var fenced = await Task.WhenAll(fences.Select(one => TryTargetsAsync(decisions[one.Index], one.Order)));
-        if (fenced.Any(reply => reply.Holders is []))
+        List<(RestartDecision Decision, RestartReply? Reply)> results = [];
+        WantedGuest? awaited = null;
+        foreach (var sameOrder in RestartPlan.Of(site).GroupBy(decision => decision.Guest.Order))
         {
-            // A fence may have released the disks.
-            var waiting = replies.Index().Where(one => one.Item is { Holders: not [] }).ToList();
-            await Task.WhenAll(waiting.Select(async one => replies[one.Index] = await RestartAsync(decisions[one.Index])));
+            var replies = await Task.WhenAll(sameOrder.Select(decision => StartAsync(decision, awaited)));
+            results.AddRange(sameOrder.Zip(replies));
+            awaited ??= results.Where(HoldsUpLaterOrders).Select(one => one.Decision.Guest).FirstOrDefault();
         }
-        var refusals = fenced.SelectMany(reply => reply.Holders).Where(holder => holder.Why is not null).ToLookup(holder => holder.Host);
-        return [.. decisions.Zip(replies, (decision, reply) => Describe(decision.Run, reply, refusals)).OfType<WaitingGuest>()];
+        var refusals = await FenceAsync(results);
+        return [.. results.Select(one => Conclude(one.Decision, one.Reply, refusals)).OfType<RestartDecision>()];
     }
 
-    /// <returns>Null if the guest's last host has yet to answer.</returns>
-    async Task<RestartReply?> RestartAsync(RestartDecision decision)
+    static bool HoldsUpLaterOrders((RestartDecision Decision, RestartReply? Reply) result) =>
+        result.Decision.Guest.DownFor < OrderWait && (result.Decision.IsPending || result.Reply?.Outcome == RestartOutcome.Waits);
+
+    /// <returns>Null for a guest without a target.</returns>
+    async Task<RestartReply?> StartAsync(RestartDecision decision, WantedGuest? awaited)
     {
-        var run = decision.Run;
-        // H23: only that host knows whether the guest was stopped or saved.
-        if (run.IsMarked && site.Find(run.Host) is { Presence: Presence.Renewing } last)
+        if (decision.Targets is [])
         {
-            var answer = await AskAsync(last, run, new(run.Id, run.Host) { OnlyChecks = true });
-            if (answer is { Outcome: not RestartOutcome.Declined })
+            return null;
+        }
+        if (awaited is not null && decision.Standing.HasEvidence)
+        {
+            return new(RestartOutcome.Waits, $"guest '{awaited.Name}' has a lower order, and starts first");
+        }
+        return await TryTargetsAsync(decision, fence: null);
+    }
+
+    /// <summary>H20: a target has admitted these guests. One request serves all that wait for the same host in one domain.</summary>
+    /// <returns>The holders that were not fenced, by their names.</returns>
+    async Task<ILookup<string, DiskHolder>> FenceAsync(List<(RestartDecision Decision, RestartReply? Reply)> results)
+    {
+        HashSet<DiskHolder> seen = [];
+        HashSet<(RestartDecision Decision, FenceOrder Order)> fences = [];
+        foreach (var (decision, reply) in results)
+        {
+            foreach (var holder in reply?.Holders ?? [])
             {
-                return answer;
-            }
-            if (answer is null && downFor(run) < SaveTime)
-            {
-                return null;
+                if (seen.Add(holder) && RestartPlan.FenceOf(site, holder.Host) is { } order)
+                {
+                    fences.Add((decision, order));
+                }
             }
         }
-        return decision.Why is { } why ? new(RestartOutcome.Waits, why) : await TryTargetsAsync(decision, fence: null);
+        var replies = await Task.WhenAll(fences.Select(one => TryTargetsAsync(one.Decision, one.Order)));
+        HasFenced = replies.Any(reply => reply is { Outcome: not RestartOutcome.Declined, Holders: [] });
+        return replies.SelectMany(reply => reply.Holders).Where(holder => holder.Why is not null).ToLookup(holder => holder.Host);
     }
 
     async Task<RestartReply> TryTargetsAsync(RestartDecision decision, FenceOrder? fence)
     {
-        var run = decision.Run;
+        var guest = decision.Guest;
+        var request = new RestartRequest(guest.Run, guest.Host) { Fence = fence, OnlyFindsHolders = !decision.Standing.HasEvidence };
         List<string> reasons = [];
         foreach (var target in decision.Targets)
         {
-            // If a host starts the guest although its reply is lost, its counted attempt makes the next host wait (H25).
-            var reply = await AskAsync(target, run, new(run.Id, run.Host) { Fence = fence });
-            if (reply is { Outcome: not RestartOutcome.Declined })
+            // If a host starts the guest although its reply is lost, the next host finds that run or its attempt (H19, H25).
+            var reply = await AskAsync(target, guest, request);
+            if (reply is { Outcome: not (RestartOutcome.Declined or RestartOutcome.Failed) })
             {
                 return reply;
             }
-            reasons.Add($"'{target.Name}': {reply?.Why ?? "it does not answer"}");
+            reasons.Add($"'{target.Name}': {reply?.Why.TrimEnd('.') ?? "it does not answer"}");
         }
-        return new(RestartOutcome.Waits, $"no host takes it ({string.Join("; ", reasons.Take(3))})");
+        return new(RestartOutcome.Declined, $"no host takes it ({string.Join("; ", reasons.Take(3))}). The pool keeps trying");
     }
 
     /// <returns>Null if the host does not answer.</returns>
-    async Task<RestartReply?> AskAsync(HostStanding member, OpenRun run, RestartRequest request)
+    async Task<RestartReply?> AskAsync(HostStanding member, WantedGuest guest, RestartRequest request)
     {
-        await turns.WaitAsync();
+        var turn = turns.GetOrAdd(member.Id, _ => new SemaphoreSlim(StartsPerHost));
+        await turn.WaitAsync();
         try
         {
-            return await nodeOf(member).RestartAsync($"{run.Guest}", request);
+            return await nodeOf(member).RestartAsync($"{guest.Guest}", request);
         }
         catch (Exception failed) when (Defects.IsExpected(failed))
         {
-            DiagnosticLog.Tasks.Debug($"'{member.Name}' has not answered the restart of guest '{run.Name}': {failed.Message}");
+            DiagnosticLog.Tasks.Debug($"'{member.Name}' has not answered the restart of guest '{guest.Name}': {failed.Message}");
             return null;
         }
         finally
         {
-            turns.Release();
+            turn.Release();
         }
     }
 
     /// <returns>Null if the guest is not down any more.</returns>
-    WaitingGuest? Describe(OpenRun run, RestartReply? reply, ILookup<string, DiskHolder> refusals)
+    RestartDecision? Conclude(RestartDecision decision, RestartReply? reply, ILookup<string, DiskHolder> refusals)
     {
         if (reply?.Outcome is RestartOutcome.Started or RestartOutcome.Needless)
         {
@@ -101,17 +115,19 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         }
         if (reply?.Holders is not [var holder, ..])
         {
-            return new(run, reply?.Why);
+            return decision with { Why = reply?.Why ?? decision.Why };
         }
-        if (reply.Holders.Any(one => RestartPlan.MayRun(site, run, one.Host)) && run.Writers is null)
+        var guest = decision.Guest;
+        var holders = reply.Holders.Select(one => site.Find(one.Host)).OfType<HostStanding>();
+        if (guest is { IsOpen: true, Writers: null } && holders.Any(host => GuestStanding.MayRun(guest, host)))
         {
             return null;
         }
         var held = $"'{holder.Host}' still has its disks";
-        if (site.Find(holder.Host) is { IsInMaintenance: true })
+        if (site.Find(holder.Host) is { IsInMaintenance: true, Presence: not Presence.Renewing })
         {
-            return new(run, $"{held}, and is not fenced in maintenance mode. {HeldDisks.Advice(holder.Host)}");
+            return decision with { Why = $"{held}, and is not fenced in maintenance mode. {HeldDisks.Advice(holder.Host)}" };
         }
-        return new(run, refusals[holder.Host].FirstOrDefault() is { } refusal ? $"{held}: {refusal.Why}" : held);
+        return decision with { Why = refusals[holder.Host].FirstOrDefault() is { } refusal ? $"{held}: {refusal.Why}" : held };
     }
 }

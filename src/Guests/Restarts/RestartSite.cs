@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Formats.SpmVolume;
 
 namespace OvirtSpm.Guests.Restarts;
 
@@ -13,19 +13,26 @@ enum Presence
     Left,
 }
 
-/// <summary>A member of the pool, as the SPM sees it.</summary>
+/// <summary>A member of the pool, as a node sees it.</summary>
 sealed record HostStanding(int Id, string Name, string Url, Presence Presence)
 {
+    public HostRecord? Record { get; init; }
+
+    public ulong Generation { get; init; }
+
     /// <summary>H21: this node has seen the host renew since its own storage last returned.</summary>
     public bool IsSeen { get; init; }
 
-    /// <summary>H20: the silent host answers on the network, or renews in another domain.</summary>
+    /// <summary>H20: the host does not renew here, but it answers on the network, or renews in another domain.</summary>
     public bool ShowsLife { get; init; }
+
+    /// <summary>H29: its boot is fenced, or it is confirmed dead.</summary>
+    public bool IsGone { get; init; }
 
     public bool IsInMaintenance { get; init; }
 
-    /// <summary>The SPM could fence it, or the domain needs no fence. For the SPM's own host, the successors count.</summary>
-    public bool CanBeCutOff { get; init; }
+    /// <summary>Why the SPM could not fence it. For the SPM's own host, the successors count.</summary>
+    public string? FenceProblem { get; init; }
 
     /// <summary>Null if the host has not answered.</summary>
     public RestartRoomReply? Room { get; init; }
@@ -33,36 +40,13 @@ sealed record HostStanding(int Id, string Name, string Url, Presence Presence)
     public bool Receives => Presence == Presence.Renewing && Room is { Objection: null };
 }
 
-/// <summary>A registered guest whose record says that it runs.</summary>
-sealed record OpenRun(Guid Guest, string Name, Guid Id, string Host)
+/// <summary>All that the standing of guests, and the decisions about restarts, depend on.</summary>
+/// <param name="SteadyFor">For how long this node's own storage has worked.</param>
+sealed record RestartSite(IReadOnlyList<HostStanding> Hosts, IReadOnlyList<WantedGuest> Guests, DateTimeOffset Now, TimeSpan SteadyFor)
 {
-    public bool IsMarked { get; init; }
+    /// <summary>The domain is a directory, whose server takes the locks of a silent host away.</summary>
+    public bool AreFiles { get; init; }
 
-    public long MemoryBytes { get; init; }
-
-    /// <summary>The hosts that have the run's disks for writing. Null if all of its disks are in other domains.</summary>
-    public IReadOnlyList<string>? Writers { get; init; }
-
-    public IReadOnlyList<RestartAttempt> Attempts { get; init; } = [];
-
-    public static OpenRun? Of(RegisteredGuest guest)
-    {
-        if (guest.Record is not { IsRunning: true, IsMoving: false, Host: { } host } record)
-        {
-            return null;
-        }
-        var isMarked = RestartMark.IsIn(record);
-        return new(guest.Uuid, guest.Name, record.Run, host)
-        {
-            IsMarked = isMarked, MemoryBytes = isMarked ? GuestMemory.Of(guest.Definition) : 0, Attempts = record.Restarts ?? [],
-        };
-    }
-}
-
-/// <summary>All that the decisions about restarts depend on.</summary>
-/// <param name="SteadyFor">For how long the SPM's own storage has worked.</param>
-sealed record RestartSite(IReadOnlyList<HostStanding> Hosts, IReadOnlyList<OpenRun> Runs, DateTimeOffset Now, TimeSpan SteadyFor)
-{
     /// <summary>A node that has changed its host id leaves its name on the former one.</summary>
     public HostStanding? Find(string name) => Hosts.Where(host => host.Name == name).MinBy(host => host.Presence);
 }

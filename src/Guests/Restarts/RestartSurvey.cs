@@ -7,34 +7,48 @@ namespace OvirtSpm.Guests.Restarts;
 sealed class RestartSurvey(
     LiveHost host, DefinitionStore store, HostSilence silence, OtherDomains others, RestartHost machine, IRestartTarget own)
 {
+    const int QuestionsPerHost = 4;
+
     static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Longer than a host takes to reply that it cannot tell.</summary>
+    static readonly TimeSpan AnswerTimeout = RestartTarget.StartWait + QueryTimeout;
 
     public IRestartTarget NodeOf(HostStanding member) => member.Id == host.Id ? own : host.PeerAt(member.Url);
 
-    /// <summary>Other hosts are queried only as far as a marked guest is down.</summary>
+    /// <summary>Other hosts are queried only as far as a guest that the pool would start may be down.</summary>
     /// <param name="unread">Receives a message for each guest that is left out, because its record cannot be read.</param>
     public async Task<RestartSite> ReadAsync(List<string> unread)
     {
-        var runs = await ReadRunsAsync(unread);
-        // Maintenance mode may have begun just before the host was switched off.
-        await (runs is [] ? Task.CompletedTask : host.Membership.RefreshRecordsInUseAsync(host.Id));
-        var site = new RestartSite((await silence.ReadAsync()).Hosts, runs, host.Clock.GetUtcNow(), silence.SteadyFor);
-        var down = runs.FindAll(run => run.IsMarked && RestartPlan.IsDown(site, run));
-        if (down is [])
+        var guests = await ReadGuestsAsync(unread);
+        if (guests is not [])
+        {
+            // Maintenance mode may have begun just before the host was switched off.
+            await host.Membership.RefreshRecordsInUseAsync(host.Id);
+        }
+        var site = await silence.SiteOfAsync(guests);
+        var doubtful = guests.FindAll(guest => guest.IsStartedByPool && IsDoubtful(guest, site));
+        if (doubtful is [])
         {
             return site;
         }
-        var holders = down.SelectMany(run => run.Writers ?? [run.Host]).ToHashSet();
-        var elsewhere = ReadRenewingElsewhereAsync();
-        return site with { Hosts = await Task.WhenAll(site.Hosts.Select(CompleteAsync)) };
+        var involved = doubtful.SelectMany(guest => guest.Writers ?? []).Concat(doubtful.Select(guest => guest.Host)).ToHashSet();
+        var elsewhere = ReadElsewhereAsync();
+        var hosts = Task.WhenAll(site.Hosts.Select(CompleteAsync));
+        var asked = await Task.WhenAll(doubtful.GroupBy(guest => guest.Host).Select(same => AskAsync(site.Find(same.Key), same)));
+        var answered = asked.SelectMany(some => some).ToList();
+        return site with { Hosts = await hosts, Guests = [.. answered.UnionBy(guests, guest => guest.Guest)] };
 
         async Task<HostStanding> CompleteAsync(HostStanding member)
         {
-            if (member.Presence != Presence.Silent || !holders.Contains(member.Name))
+            if (member.Presence == Presence.Renewing || !involved.Contains(member.Name))
             {
                 return await WithRoomAsync(member);
             }
-            return member with { ShowsLife = await machine.AnswersAsync(member.Url) || (await elsewhere).Contains(member.Name) };
+            var (renewing, gone) = await elsewhere;
+            var showsLife = renewing.Contains(member.Name) || await machine.AnswersAsync(member.Url);
+            var isGone = await silence.IsGoneAsync(member) || !showsLife && gone.Contains(member.Name);
+            return member with { ShowsLife = showsLife, IsGone = isGone };
         }
     }
 
@@ -42,40 +56,65 @@ sealed class RestartSurvey(
     /// <returns>Null if no marked guest runs.</returns>
     public async Task<RestartSite?> ReadForReadinessAsync()
     {
-        var marked = store.Seen.Select(OpenRun.Of).OfType<OpenRun>().Where(run => run.IsMarked).ToList();
+        var wanted = store.Seen.Select(WantedGuest.Of).OfType<WantedGuest>();
+        var marked = wanted.Where(guest => guest is { IsMarked: true, IsOpen: true, IsStopWanted: false }).ToList();
         if (marked is [])
         {
             return null;
         }
-        var hosts = await Task.WhenAll((await silence.ReadAsync()).Hosts.Select(WithRoomAsync));
-        var canBeFenced = hosts.All(successor => successor.Room?.CanFenceSpm != false);
-        hosts = [.. hosts.Select(member => member.Id == host.Id ? member with { CanBeCutOff = canBeFenced } : member)];
-        return new RestartSite(hosts, marked, host.Clock.GetUtcNow(), silence.SteadyFor);
+        var site = await silence.SiteOfAsync(marked);
+        var hosts = await Task.WhenAll(site.Hosts.Select(WithRoomAsync));
+        var successor = hosts.FirstOrDefault(member => member.Room?.CanFenceSpm == false);
+        var ofSpm = successor is null ? null : $"on '{successor.Name}', {successor.Room!.FenceProblem ?? HostRoom.NoFenceAgent}";
+        var used = marked.Select(guest => guest.Host).ToHashSet();
+        return site with { Hosts = [.. hosts.Select(member => used.Contains(member.Name) ? WithFenceProblem(member) : member)] };
+
+        HostStanding WithFenceProblem(HostStanding member) => member with
+        {
+            FenceProblem = member.Id == host.Id ? ofSpm : HostRoom.FenceProblemOf(host, member.Record!),
+            IsInMaintenance = member.Room?.IsInMaintenance ?? member.IsInMaintenance,
+        };
     }
 
-    async Task<List<OpenRun>> ReadRunsAsync(List<string> unread)
+    static bool IsDoubtful(WantedGuest guest, RestartSite site) =>
+        guest.Writers is null || GuestStanding.Of(guest, site).State != Standing.Running;
+
+    async Task<List<WantedGuest>> ReadGuestsAsync(List<string> unread)
     {
         var guests = await store.ReadAllAsync(await host.Volumes.ReadAsync(), (volume, failed) => unread.Add(
             $"guest '{GuestLabel.NameOf(volume)}' would not be restarted, because its record cannot be read: {failed.Message}"));
-        if (!guests.Exists(guest => guest.Record is { IsRunning: true }))
+        return await WantedGuest.AmongAsync(guests, host.Node());
+    }
+
+    /// <summary>H29: only the last host knows whether a guest was stopped or saved. It saves a noted end before it answers.</summary>
+    async Task<List<WantedGuest>> AskAsync(HostStanding? last, IEnumerable<WantedGuest> guests)
+    {
+        List<WantedGuest> answered = [];
+        foreach (var some in guests.Where(_ => last?.Presence == Presence.Renewing).Chunk(QuestionsPerHost))
         {
-            return [];
-        }
-        var byDisk = (await host.Node().AskAsync(ListVolumesRequest.WithoutSizes)).ToLookup(volume => volume.DiskId);
-        List<OpenRun> runs = [];
-        foreach (var guest in guests)
-        {
-            if (OpenRun.Of(guest) is not { } run)
+            var answers = await Task.WhenAll(some.Select(guest => TryAskAsync(last!, guest)));
+            answered.AddRange(some.Zip(answers, (guest, answer) => guest with { Answer = answer }));
+            if (answers.All(answer => answer is null))
             {
-                continue;
+                // A host that hangs must not hold up the guests of the others.
+                break;
             }
-            var disks = guest.Record!.RunDisks?.Select(id => $"{id}") ?? guest.Describe().Disks;
-            var volumes = disks.SelectMany(disk => byDisk[disk]).ToList();
-            // A host whose map is unreadable may be a writer.
-            var writers = volumes.SelectMany(ActiveHost.Of).Where(user => user.Use is ActiveHost.Write or ActiveHost.Unreadable);
-            runs.Add(run with { Writers = volumes is [] ? null : [.. writers.Select(user => user.Host).Distinct()] });
         }
-        return runs;
+        return answered;
+    }
+
+    async Task<RestartReply?> TryAskAsync(HostStanding last, WantedGuest guest)
+    {
+        try
+        {
+            var question = new RestartRequest(guest.Run, guest.Host) { OnlyChecks = true };
+            return await NodeOf(last).RestartAsync($"{guest.Guest}", question).WaitAsync(AnswerTimeout, host.Clock);
+        }
+        catch (Exception silent) when (Defects.IsExpected(silent))
+        {
+            DiagnosticLog.Tasks.Debug($"'{last.Name}' has not said whether it runs guest '{guest.Name}': {silent.Message}");
+            return null;
+        }
     }
 
     async Task<HostStanding> WithRoomAsync(HostStanding member)
@@ -94,6 +133,10 @@ sealed class RestartSurvey(
         }
     }
 
-    async Task<HashSet<string>> ReadRenewingElsewhereAsync() =>
-        [.. (await others.AskAllAsync(node => node.RenewingAsync(), QueryTimeout)).Replies.SelectMany(hosts => hosts)];
+    /// <returns>The hosts that renew in another domain, and those that are fenced or confirmed dead there.</returns>
+    async Task<(HashSet<string> Renewing, HashSet<string> Gone)> ReadElsewhereAsync()
+    {
+        var (replies, _) = await others.AskAllAsync(node => node.RenewingAsync(), QueryTimeout);
+        return ([.. replies.SelectMany(reply => reply.Renewing)], [.. replies.SelectMany(reply => reply.Gone)]);
+    }
 }

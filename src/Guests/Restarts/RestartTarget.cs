@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
@@ -6,22 +7,20 @@ using OvirtSpm.Guests.Live;
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Admits a guest that the SPM sends, counts the attempt, and starts the guest like any other.</summary>
-/// <param name="start">Defines and starts a registered guest.</param>
 sealed class RestartTarget(
-    AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, HeldDisks held, HostRoom room, GuestFolder folder,
-    Func<Guid, Task<DefinitionReply>> start) : IRestartTarget
+    AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, RunEnds ends, HeldDisks held, HostRoom room,
+    GuestFolder folder, GuestStarts starts) : IRestartTarget
 {
     /// <summary>A start that takes longer continues after the reply, so that it does not hold up the other guests.</summary>
-    static readonly TimeSpan StartWait = TimeSpan.FromSeconds(8);
+    public static readonly TimeSpan StartWait = TimeSpan.FromSeconds(8);
 
     readonly LiveHost host = disks.Host;
+    readonly FailedStarts failedStarts = new(disks.Host.Clock);
 
     /// <summary>The guests whose request is being served. The SPM repeats a request whose reply is late.</summary>
-    readonly HashSet<Guid> busy = [];
+    readonly ConcurrentDictionary<Guid, Admission> busy = [];
 
     string Self => host.Membership.Identity.Name;
-
-    RestartReply Starting => new(RestartOutcome.Waits, $"'{Self}' is still starting it");
 
     public Task<RestartRoomReply> RestartRoomAsync() => Task.FromResult(room.Describe());
 
@@ -32,14 +31,16 @@ sealed class RestartTarget(
         {
             return new(RestartOutcome.Needless, "it is not registered in this domain");
         }
-        lock (busy)
+        if (request.OnlyChecks)
         {
-            if (!busy.Add(found.Uuid))
-            {
-                return Starting;
-            }
+            return await AnswerAsync(found, request);
         }
-        var serving = ServeAsync(found, request);
+        var admission = new Admission(host.Clock);
+        if (busy.GetOrAdd(found.Uuid, admission) is var earlier && earlier != admission)
+        {
+            return ReplyOfLate(earlier);
+        }
+        var serving = ServeAsync(found, request, admission);
         try
         {
             return await serving.WaitAsync(request.Fence is null ? StartWait : StartWait + HeldDisks.FenceWait, host.Clock);
@@ -47,30 +48,37 @@ sealed class RestartTarget(
         catch (TimeoutException) when (!serving.IsCompleted)
         {
             _ = serving.NoteDefects("restarting a guest");
-            return Starting;
+            return ReplyOfLate(admission);
         }
     }
-
-    async Task<RestartReply> ServeAsync(RegisteredGuest guest, RestartRequest request)
-    {
-        try
-        {
-            return await CheckAsync(guest, request) ?? await AdmitAsync(guest, request);
-        }
-        finally
-        {
-            lock (busy)
-            {
-                busy.Remove(guest.Uuid);
-            }
-        }
-    }
-
-    static bool IsAboutDisks(Exception failed) =>
-        failed is Refusal { Reason: AttachRequest.HostSilent or AttachRequest.HostDead or AttachRequest.InUse or LiveMarks.Busy };
 
     static RestartReply WaitFor(IReadOnlyList<DiskHolder> holders) =>
         new(RestartOutcome.Waits, "another host has its disks") { Holders = holders };
+
+    /// <summary>The SPM goes on to another host, so an admission that is late must not lead to a start any more.</summary>
+    RestartReply ReplyOfLate(Admission admission) => admission.TryAbandon() || !admission.IsStarting
+        ? new(RestartOutcome.Declined, "it has not responded in time") : new(RestartOutcome.Waits, $"'{Self}' is still starting it");
+
+    async Task<RestartReply> AnswerAsync(RegisteredGuest guest, RestartRequest request)
+    {
+        if (busy.TryGetValue(guest.Uuid, out var admission) && admission.IsStarting)
+        {
+            return ReplyOfLate(admission);
+        }
+        return await CheckAsync(guest, request).WaitAsync(StartWait, host.Clock) ?? new(RestartOutcome.Declined, "it does not run here");
+    }
+
+    async Task<RestartReply> ServeAsync(RegisteredGuest guest, RestartRequest request, Admission admission)
+    {
+        try
+        {
+            return await CheckAsync(guest, request) ?? await AdmitAsync(guest, request, admission);
+        }
+        finally
+        {
+            busy.TryRemove(guest.Uuid, out _);
+        }
+    }
 
     /// <returns>Null if nothing that this host knows about the guest's runs speaks against a restart.</returns>
     async Task<RestartReply?> CheckAsync(RegisteredGuest guest, RestartRequest request)
@@ -78,11 +86,16 @@ sealed class RestartTarget(
         var isLastHost = request.Host == Self;
         if (isLastHost)
         {
-            // H23: this saves a stop that is only recorded here.
+            // H29: this saves an end that is only noted here.
+            var wasOpen = guest.Record?.IsRunning;
             await runs.TendAsync(guest);
             guest = await store.ReadAsync(guest.Volume);
+            if (guest.Record?.IsRunning != wasOpen)
+            {
+                return new(RestartOutcome.Needless, "the end of its run has just been saved");
+            }
         }
-        if (!RestartNote.IsOpen(guest, request.Run, request.Host) || runs.RunsFrom(guest) || await IsStartingAsync(guest))
+        if (!RestartNote.IsWanted(guest, request.Run, request.Host) || runs.RunsFrom(guest) || await IsStartingAsync(guest))
         {
             return new(RestartOutcome.Needless, "it runs, or was stopped or unmarked");
         }
@@ -91,59 +104,56 @@ sealed class RestartTarget(
             // H27: a start would take that QEMU for its own.
             return new(RestartOutcome.Declined, "a QEMU of an earlier run is still there");
         }
-        if (folder.HasManagedSave(guest.Name))
+        if (isLastHost && ends.HasSeenShutdown)
         {
-            return isLastHost
-                ? new(RestartOutcome.Waits, $"it was saved on '{Self}'. Resume it there with 'spm guest start {guest.Word}'")
-                : new(RestartOutcome.Declined, "it has the guest's saved memory from an earlier run");
+            return new(RestartOutcome.Waits, $"'{Self}' is shutting down, and starts it again after its boot");
         }
-        return request.OnlyChecks ? new(RestartOutcome.Declined, "it does not run here") : null;
+        if (!folder.HasManagedSave(guest.Name) || isLastHost && guest.Valid.Down == DownCause.Saved)
+        {
+            return null;
+        }
+        return isLastHost
+            ? new(RestartOutcome.Waits, $"it was saved on '{Self}'. Resume it there with 'spm guest start {guest.Word}'")
+            : new(RestartOutcome.Declined, "it has the guest's saved memory from an earlier run");
     }
 
     /// <summary>A start or a migration has attached the guest's disks here, and QEMU is yet to run.</summary>
     async Task<bool> IsStartingAsync(RegisteredGuest guest) =>
         !folder.HasProcess(guest.Name) && await sources.UseAsync(guest.Uuid) is not null;
 
-    async Task<RestartReply> AdmitAsync(RegisteredGuest guest, RestartRequest request)
+    async Task<RestartReply> AdmitAsync(RegisteredGuest guest, RestartRequest request, Admission admission)
     {
         var definition = guest.Definition;
-        var note = new RestartNote(guest.Uuid, host.Membership.ControlArea.Uuid, request.Run, request.Host, GuestMemory.Of(definition));
-        var tooLarge = new RestartReply(RestartOutcome.Declined, "it has too little memory left");
-        if (room.Objection() is { } objection)
+        var memory = GuestMemory.Of(definition);
+        var note = new RestartNote(guest.Uuid, host.Membership.ControlArea.Uuid, request.Run, request.Host, memory.Bytes, memory.IsHuge);
+        if ((failedStarts.Find(guest.Uuid, request.Run, guest.Valid.Revision) ?? await room.WhyNotAsync(definition, note)) is { } objection)
         {
             return new(RestartOutcome.Declined, objection);
-        }
-        if (!room.Fits(note))
-        {
-            return tooLarge;
         }
         try
         {
             await sources.RenderAsync(definition, null);
-            var holders = await held.AllAsync(definition, fence: null);
-            if (holders is not [] && request.Fence is null)
+            if (await held.AllAsync(definition, fence: null) is [_, ..] holders)
             {
-                return WaitFor(holders);
-            }
-            // H24: libvirt's socket outlasts a daemon that has crashed.
-            await folder.Libvirt.NamesAndUuidsAsync();
-            if (holders is not [])
-            {
-                // After a fence, the SPM sends all guests together.
-                return WaitFor(await held.AllAsync(definition, request.Fence));
+                // After a fence, the SPM looks for the evidence, and then sends all guests together.
+                return WaitFor(request.Fence is null ? holders : await held.AllAsync(definition, request.Fence));
             }
         }
         catch (Refusal unfit)
         {
             return new(RestartOutcome.Declined, unfit.Message.TrimEnd('.'));
         }
+        if (request.OnlyFindsHolders)
+        {
+            return new(RestartOutcome.Waits, $"its disks are free, but nothing proves that failure. {HeldDisks.Advice(request.Host)}");
+        }
         if (!await room.TryReserveAsync(note))
         {
-            return tooLarge;
+            return new(RestartOutcome.Declined, HostRoom.TooLittle(memory));
         }
         try
         {
-            return await AttemptAsync(guest, note, request.Fence);
+            return admission.TryBegin() ? await AttemptAsync(guest, note, request.Fence) : ReplyOfLate(admission);
         }
         finally
         {
@@ -156,7 +166,7 @@ sealed class RestartTarget(
         var attempt = new RestartAttempt(host.Clock.GetUtcNow(), Self);
         try
         {
-            // H25: the attempt counts first, because a start can fail before the hook, or take this host down.
+            // H25: the attempt counts first, because a start can take this host down.
             guest = await store.ChangeAsync(guest, now => WithAttempt(now, note, attempt));
         }
         catch (Refusal blocked) when (blocked.Code == RefusalCode.Conflict)
@@ -164,22 +174,32 @@ sealed class RestartTarget(
             // A host that died while it was saving the record still has the guest volume.
             return new(RestartOutcome.Waits, blocked.Message) { Holders = await held.RemainingAsync(blocked.BlockedBy, fence) };
         }
-        var number = $"attempt {guest.Valid.Restarts!.Count} of {RestartAttempt.Limit}";
         try
         {
-            await start(guest.Uuid);
+            await starts.StartAsync($"{guest.Uuid}", isRestart: true);
         }
         catch (Exception failed) when (Defects.IsExpected(failed))
         {
-            return await SettleFailureAsync(guest, attempt, failed)
-                ?? Report(guest, RestartOutcome.Failed, $"could not be restarted on '{Self}' ({number}): {failed.Message}");
+            return await TakeBackAsync(guest, attempt, failed.Message);
         }
-        return Report(guest, RestartOutcome.Started, $"was restarted on '{Self}' after a failure of '{note.Host}' ({number})");
+        var cause = guest.Valid.Down switch
+        {
+            null => $"a failure of '{note.Host}'",
+            DownCause.Crashed => $"a crash of its QEMU on '{note.Host}'",
+            _ => $"a shutdown of '{note.Host}'",
+        };
+        var number = guest.Valid.NeedsAttempt() ? $" (attempt {guest.Valid.Restarts!.Count} of {RestartAttempt.Limit})" : "";
+        Report(guest, LogLevel.Information, EventKind.GuestRestarted, $"was restarted on '{Self}' after {cause}{number}");
+        return new(RestartOutcome.Started);
     }
 
-    static GuestRecord WithAttempt(RegisteredGuest guest, RestartNote note, RestartAttempt attempt)
+    static GuestRecord? WithAttempt(RegisteredGuest guest, RestartNote note, RestartAttempt attempt)
     {
-        note.RequireOpenRun(guest);
+        note.RequireWanted(guest);
+        if (!guest.Valid.NeedsAttempt())
+        {
+            return null;
+        }
         var earlier = guest.Valid.Restarts;
         if (RestartAttempt.AreExhausted(earlier) || RestartAttempt.IsTooSoon(earlier, attempt.Time))
         {
@@ -188,30 +208,44 @@ sealed class RestartTarget(
         return guest.Valid with { Restarts = [.. RestartAttempt.Recent(earlier, attempt.Time) ?? [], attempt] };
     }
 
-    /// <summary>H25: takes an attempt back if it has only met disks that were not free, or another start.</summary>
-    /// <returns>Null if the attempt counts.</returns>
-    async Task<RestartReply?> SettleFailureAsync(RegisteredGuest guest, RestartAttempt attempt, Exception failed)
+    /// <summary>H25: a guest whose QEMU has never run cannot have harmed a host.</summary>
+    async Task<RestartReply> TakeBackAsync(RegisteredGuest guest, RestartAttempt attempt, string why)
     {
-        var runsHere = folder.HasProcess(guest.Name);
-        if (!runsHere && !IsAboutDisks(failed))
-        {
-            return null;
-        }
-        await store.ChangeAsync(guest, now =>
+        var after = await store.ChangeAsync(guest, now =>
         {
             var others = now.Valid.Restarts?.Where(one => one != attempt).ToList();
             return now.Valid with { Restarts = others is [_, ..] ? others : null };
         });
-        return new(runsHere ? RestartOutcome.Needless : RestartOutcome.Waits, failed.Message);
+        if (folder.HasProcess(guest.Name) || !after.Valid.IsWanted())
+        {
+            // Another start, or a stop, has come first.
+            return new(RestartOutcome.Needless, why);
+        }
+        if (failedStarts.Add(guest.Uuid, guest.Valid.Run, guest.Valid.Revision, why))
+        {
+            Report(guest, LogLevel.Warning, EventKind.RestartFailed, $"could not be restarted on '{Self}': {why}");
+        }
+        return new(RestartOutcome.Failed, why);
     }
 
-    RestartReply Report(RegisteredGuest guest, RestartOutcome outcome, string what)
+    void Report(RegisteredGuest guest, LogLevel level, string kind, string what)
     {
         var text = $"guest '{guest.Name}' {what}";
-        var isStarted = outcome == RestartOutcome.Started;
-        host.Log.Write(isStarted ? LogLevel.Information : LogLevel.Warning, text);
-        var kind = isStarted ? EventKind.GuestRestarted : EventKind.RestartFailed;
+        host.Log.Write(level, text);
         host.Node().History.Note(PoolEvent.Of(kind, text) with { Guest = guest.Name });
-        return new(outcome, $"it {what}");
+    }
+
+    /// <summary>Decides once whether a request leads to a start or is given up.</summary>
+    sealed class Admission(TimeProvider clock)
+    {
+        readonly TaskCompletionSource<long?> began = new();
+
+        /// <summary>A start that hangs for longer lets another host make the next attempt, which H19 and the disks make safe.</summary>
+        public bool IsStarting =>
+            began.Task is { IsCompleted: true, Result: { } at } && clock.GetElapsedTime(at) < RestartAttempt.Gap;
+
+        public bool TryBegin() => began.TrySetResult(clock.GetTimestamp());
+
+        public bool TryAbandon() => began.TrySetResult(null);
     }
 }

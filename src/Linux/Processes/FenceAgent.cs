@@ -60,8 +60,10 @@ sealed partial class FenceAgent(string file, string host, TimeProvider clock, ui
         return string.Join('\n', options.Select(one => $"{one.Name}={one.Value}").Order(StringComparer.Ordinal).Prepend(agent));
     }
 
-    /// <param name="expected">The exit codes that are accepted; any, if there are none.</param>
-    async Task<(int ExitCode, string Output)> RunAsync(string action, params int[] expected)
+    /// <exception cref="Refusal">The file cannot be used, or its agent is not installed.</exception>
+    public void RequireUsable() => Prepare();
+
+    (string Agent, string Program, List<(string Name, string Value)> Options) Prepare()
     {
         var (agent, options) = Read(file);
         if (IsDefault)
@@ -69,9 +71,19 @@ sealed partial class FenceAgent(string file, string host, TimeProvider clock, ui
             options.Add(!options.Exists(one => one.Name is "port" or "plug") && !host.Any(char.IsControl) ? ("port", host)
                 : throw Refusal.Invalid($"{file} applies to several hosts, so the node sets the port itself. Remove that line."));
         }
+        var program = Path.IsPathRooted(agent) ? agent : ProcessRunner.Find(agent, "/usr/sbin");
+        if (!File.Exists(program))
+        {
+            throw Refusal.Unavailable($"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");
+        }
+        return (agent, program, options);
+    }
+
+    /// <param name="expected">The exit codes that are accepted; any, if there are none.</param>
+    async Task<(int ExitCode, string Output)> RunAsync(string action, params int[] expected)
+    {
+        var (agent, program, options) = Prepare();
         var what = $"{agent} (action '{action}' for host '{host}'{Origin})";
-        var program = Path.IsPathRooted(agent) ? agent : ProcessRunner.Find(agent, "/usr/sbin") ?? throw Refusal.Unavailable(
-            $"{agent}, the fence agent of '{host}', is not installed; install the package fence-agents.");
         using var process = ProcessRunner.Start([program], why => $"{what} cannot be started: {why}", "/", keepInputOpen: true);
         var errors = new CapturedOutput(process.StandardError, MostCharacters);
         var output = new CapturedOutput(process.StandardOutput, MostCharacters);

@@ -7,14 +7,24 @@ sealed record FenceLevel(int Number, IReadOnlyList<FenceAgent> Agents)
     /// <summary>The files that look like old copies. They are never run.</summary>
     public IReadOnlyList<FenceLeftover> Leftovers { get; init; } = [];
 
-    /// <exception cref="Refusal">An agent fences storage access instead of power, cannot be run, or may be missing.</exception>
-    public async Task RequirePowerAgentsAsync()
+    /// <exception cref="Refusal">A file cannot be used, or may be missing. No agent is run.</exception>
+    public void RequireUsable()
     {
         if (Leftovers.FirstOrDefault(leftover => !leftover.HasOriginal) is { } alone)
         {
             // R39: it may be the only file for a power supply.
             throw Refusal.Invalid($"{alone.Advice}. Until then, fence level {Number} is not used.");
         }
+        foreach (var agent in Agents)
+        {
+            agent.RequireUsable();
+        }
+    }
+
+    /// <exception cref="Refusal">An agent fences storage access instead of power, cannot be run, or may be missing.</exception>
+    public async Task RequirePowerAgentsAsync()
+    {
+        RequireUsable();
         foreach (var agent in Agents)
         {
             await agent.RequirePowerAgentAsync();

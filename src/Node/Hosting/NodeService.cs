@@ -60,6 +60,8 @@ sealed class NodeService : INodeService
 
     public IGuestDefinitions? Definitions => GuestOperations?.Libvirt.Definitions;
 
+    public IGuestCommands? GuestControl => GuestOperations?.Libvirt.Definitions.Control;
+
     public IRestartTarget? RestartTarget => GuestOperations?.Libvirt.Definitions.Restarts.Target;
 
     public IDiskTransfers Transfers => transfers;

@@ -12,7 +12,8 @@ static class NodeUnit
     public static bool IsThere => Exists(Name);
 
     /// <summary>The whole host is shutting down or rebooting.</summary>
-    public static bool IsHostStopping() => Directory.Exists("/run/systemd/system") && Run("is-system-running").Output.Trim() == "stopping";
+    public static bool IsHostStopping() =>
+        ProcessRunner.Find("systemctl") is not null && Run("is-system-running").Output.Trim() == "stopping";
 
     public static bool Exists(string unit) => Directory.Exists("/run/systemd/system") && Run("cat", unit).ExitCode == 0;
 

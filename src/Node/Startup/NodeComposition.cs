@@ -116,7 +116,8 @@ static class NodeComposition
         var poolDisks = new DomainDisks(common.Links, node.ControlArea.Uuid, sockets);
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
         var others = new OtherDomains(options.OtherNodes, ThisHost.BootClock);
-        var restarts = new RestartHost(options.RestartGuests, ThisHost.MemoryBytes, MachineProbe.AnswersAsync);
+        var restarts = new RestartHost(
+            options.RestartGuests, ThisHost.MemoryBytes, MachineProbe.AnswersAsync, VirshResources.HasAsync, NodeUnit.IsHostStopping);
         var libvirt = new LibvirtGuests(
             attachments, disks, poolDisks, saved, new GuestDefinitions(attachments, poolDisks, saved, others, folder, restarts));
         node.BeforeVolumesClose = tasks.PauseJobsAsync;

@@ -22,10 +22,12 @@ static class ThisHost
     public static FenceAgents FenceAgents(string folder) => new(folder, BootClock);
 
     /// <summary>The machine's RAM, whatever limit the node's control group has.</summary>
-    public static long MemoryBytes()
+    public static (long Total, long Huge) MemoryBytes()
     {
-        var total = File.ReadLines("/proc/meminfo").First(line => line.StartsWith("MemTotal:", StringComparison.Ordinal));
-        return 1024 * long.Parse(total.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture);
+        var lines = File.ReadAllLines("/proc/meminfo").Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).ToList();
+        long BytesOf(string name) => 1024 * long.Parse(lines.Find(words => words[0] == name)?[1] ?? "0", CultureInfo.InvariantCulture);
+
+        return (BytesOf("MemTotal:"), BytesOf("Hugetlb:"));
     }
 
     /// <summary>The addresses of all interfaces that are up, except loopback and link-local ones.</summary>

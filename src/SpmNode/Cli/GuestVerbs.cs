@@ -12,11 +12,12 @@ static class GuestVerbs
     static readonly Option<string> on = CommonOptions.On();
     static readonly Option<bool> json = CommonOptions.Json();
 
-    public static Command Create() => new("guest", "Guests whose disks a node extends before they fill up")
+    public static Command Create() => new("guest", "Guests: their disks, their definitions, and whether they run")
     {
         Watch(), List(), Forget(), GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
         MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
-        DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestRestoreVerb.Create(),
+        DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestControlVerbs.Stop(),
+        GuestControlVerbs.Set(), GuestRestoreVerb.Create(),
     };
 
     static Command Watch()

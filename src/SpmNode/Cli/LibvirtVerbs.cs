@@ -78,6 +78,10 @@ static class LibvirtVerbs
         {
             RefusedRestore.ThrowIfMarked(domain);
         }
+        if (operation == "release")
+        {
+            DefinitionHook.NoteEnd(domain);
+        }
         var (host, start) = (HostDomains.Read(), new BootStart(domain));
         var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
         var isStart = operation == "prepare" || operation == "restore" && HasManagedSave(domain.Name);

@@ -1,7 +1,7 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Linux;
-using OvirtSpm.Node.Startup;
+using OvirtSpm.Node.Setup;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
@@ -10,12 +10,22 @@ static class DefinitionHook
 {
     static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(120), PublishTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>H29: call this for a release, before any node is asked.</summary>
+    public static void NoteEnd(DomainXml domain)
+    {
+        try
+        {
+            RunEnd.Note(new GuestFolder(NodeOptions.GuestFiles, ""), domain, BootId.Read(), NodeUnit.IsHostStopping);
+        }
+        catch (Exception failed) when (Defects.IsExpected(failed))
+        {
+            // The node must still release the disks. It finds the reason by itself if it is running.
+            Console.Error.WriteLine($"spm: the end of guest '{domain.Name}' was not noted: {failed.Message}");
+        }
+    }
+
     public static async Task FollowAsync(string operation, DomainXml domain, IEnumerable<(string Url, LibvirtReply? Reply)> replies)
     {
-        if (operation == "release" && PortableXml.RevisionOf(domain) is not null && replies.Any(one => one.Reply is null))
-        {
-            HostRun.NoteUnsavedStop(new GuestFolder(NodeOptions.GuestFiles, ""), domain, BootId.Read());
-        }
         // A domain that has only read-only disks of the guest cannot tell a migration from a start.
         var asking = replies.Where(one => one.Reply?.Next is not null).OrderBy(one => one.Reply!.Next != DefinitionAction.Arrive);
         if (asking.FirstOrDefault() is not (var url, { Next: { } action }))

@@ -18,7 +18,7 @@ static class DefinitionVerbs
         var file = new Option<string>("--file") { Description = "take the definition from this XML file instead of libvirt" };
         var restart = new Option<string>("--restart")
         {
-            Description = "on: the SPM restarts the guest if its host fails; off: it does not. By default, the setting stays",
+            Description = "on: the SPM keeps the guest running; off: it does not. By default, the setting stays",
         }.AcceptOnlyFromAmong("on", "off");
         var command = Verb(
             "register", "Store a libvirt guest's definition, UEFI variables and TPM in the pool, so that any host can start it. Repeat "
@@ -33,11 +33,6 @@ static class DefinitionVerbs
         {
             bool? isMarked = parsed.GetValue(restart) is { } word ? word == "on" : null;
             var registered = await node.RegisterGuestAsync(guest, parsed.GetValue(file) is { } path ? ReadXml(path) : null, isMarked);
-            if (isMarked == true && registered.Restart != true)
-            {
-                throw Refusal.Unsupported($"guest '{registered.Name}' is registered, but this node's release cannot mark it for restarts. "
-                    + "Upgrade the node, and repeat the command.");
-            }
             await (await OtherHostsAsync(node)).WarnOfClashesAsync(registered);
             return registered;
         }
@@ -64,9 +59,15 @@ static class DefinitionVerbs
         }
     }
 
-    public static Command Start() => Verb(
-        "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
-        StartAsync, guest => $"is running on '{guest.Host}'");
+    public static Command Start()
+    {
+        var force = new Option<bool>("--force") { Description = "give up the guest's data that is on another host and not in the pool" };
+        var command = Verb(
+            "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
+            (node, guest, parsed) => StartAsync(node, guest, parsed.GetValue(force)), guest => $"is running on '{guest.Host}'");
+        command.Options.Insert(0, force);
+        return command;
+    }
 
     public static void Warn(params IEnumerable<string>? warnings) =>
         warnings?.ToList().ForEach(warning => Console.Error.WriteLine(PlainText.Line($"spm: warning: {warning}")));
@@ -96,7 +97,7 @@ static class DefinitionVerbs
     static async Task<OtherDefinitions> OtherHostsAsync(NodeClient node) =>
         new(CommandContext.Create(), node.Address, (await node.StatusAsync()).Name);
 
-    static async Task<DefinitionReply> StartAsync(NodeClient node, string guest, ParseResult parsed)
+    static async Task<DefinitionReply> StartAsync(NodeClient node, string guest, bool force)
     {
         if (await TryFindAsync(node, guest) is { } found)
         {
@@ -107,7 +108,7 @@ static class DefinitionVerbs
                 await new StoppedGuestCheck(CommandContext.Create(), url).BeforeStartAsync(found, here);
             }
         }
-        return await node.StartGuestAsync(guest);
+        return await node.StartGuestAsync(guest, force ? new(Force: true) : null);
     }
 
     static async Task<DefinitionReply?> TryFindAsync(NodeClient node, string guest)
@@ -123,7 +124,7 @@ static class DefinitionVerbs
         }
     }
 
-    static Command Verb(
+    public static Command Verb(
         string name, string description, Func<NodeClient, string, ParseResult, Task<DefinitionReply>> call,
         Func<DefinitionReply, string> result)
     {

@@ -10,6 +10,21 @@ sealed record GuestListEntry(string Name, string State, string? Host, string? Re
 {
     /// <inheritdoc cref="DefinitionReply.Restart"/>
     public bool? Restart { get; init; }
+
+    /// <inheritdoc cref="DefinitionReply.Wanted"/>
+    public string? Wanted { get; init; }
+
+    /// <inheritdoc cref="DefinitionReply.Reason"/>
+    public string? Reason { get; init; }
+
+    /// <inheritdoc cref="DefinitionReply.Autostart"/>
+    public bool? Autostart { get; init; }
+
+    /// <inheritdoc cref="DefinitionReply.Order"/>
+    public int? Order { get; init; }
+
+    /// <inheritdoc cref="DefinitionReply.Hosts"/>
+    public IReadOnlyList<string>? Hosts { get; init; }
 }
 
 /// <summary><c>spm guest list --all</c>: the registered guests, and those that any host watches.</summary>
@@ -54,7 +69,11 @@ static class GuestList
     static GuestListEntry Describe(DefinitionReply guest, Watched? seen)
     {
         var state = guest.State == DefinitionReply.Running && seen is not null && seen.Host == guest.Host ? seen.Guest.State : guest.State;
-        return new(guest.Name, state, guest.Host, guest.Revision) { Restart = guest.Restart };
+        return new(guest.Name, state, guest.Host, guest.Revision)
+        {
+            Restart = guest.Restart, Wanted = guest.Wanted, Reason = guest.Reason, Autostart = guest.Autostart, Order = guest.Order,
+            Hosts = guest.Hosts,
+        };
     }
 
     static async Task<List<Watched>> ReadWatchedAsync(NodeClient node)
@@ -76,13 +95,18 @@ static class GuestList
             Output.WriteJson(guests);
             return;
         }
-        string[] columns = ["DOMAIN", "GUEST", "STATE", "HOST", "REVISION", "RESTART"];
-        var first = namesDomains ? 0 : 1;
-        var end = guests.Exists(one => one.Restart == true) ? columns.Length : columns.Length - 1;
-        Output.WriteTable(columns[first..end], guests.Select(one => RowOf(one)[first..end]));
-
-        static string[] RowOf(GuestListEntry one) =>
-            [one.DomainName!, one.Name, one.State, one.Host ?? "–", one.Revision ?? "–", one.Restart == true ? "on" : "off"];
+        // The columns of settings appear only if a guest has one.
+        var columns = new List<(string Title, bool IsShown, Func<GuestListEntry, string> Of)>
+        {
+            ("DOMAIN", namesDomains, one => one.DomainName!), ("GUEST", true, one => one.Name), ("STATE", true, one => one.State),
+            ("HOST", true, one => one.Host ?? "–"), ("REVISION", true, one => one.Revision ?? "–"),
+            ("RESTART", guests.Exists(one => one.Restart == true), one => one.Restart == true ? "on" : "off"),
+            ("AUTOSTART", guests.Exists(one => one.Autostart == true), one => one.Autostart == true ? "on" : "off"),
+            ("ORDER", guests.Exists(one => one.Order is not null), one => one.Order is { } order ? $"{order}" : "–"),
+            ("HOSTS", guests.Exists(one => one.Hosts is not null), one => string.Join(',', one.Hosts ?? ["all"])),
+        }.FindAll(column => column.IsShown);
+        Output.WriteTable(
+            [.. columns.Select(column => column.Title)], guests.Select(one => columns.Select(column => column.Of(one)).ToArray()));
     }
 
     sealed record Watched(string Host, GuestReply Guest);

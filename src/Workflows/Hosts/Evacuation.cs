@@ -204,7 +204,9 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     {
         foreach (var (url, guest) in registered)
         {
-            if (guest.State != DefinitionReply.Stopped && !outcomes.Exists(done => done.Guest == guest.Name))
+            // A start on another host would make saved memory unusable.
+            var isOff = guest is { State: DefinitionReply.Stopped or DefinitionReply.Stopping } or { Down: DownCause.Saved };
+            if (!isOff && !outcomes.Exists(done => done.Guest == guest.Name))
             {
                 await TryAsync(guest.Name, "started", () => StartAsync(url, guest));
             }
@@ -221,7 +223,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         {
             try
             {
-                foreach (var warning in (await node.StartGuestAsync($"{guest.Uuid}")).Warnings ?? [])
+                foreach (var warning in (await node.StartGuestAsync($"{guest.Uuid}", new(OnlyIfWanted: true))).Warnings ?? [])
                 {
                     context.Warn(warning);
                 }

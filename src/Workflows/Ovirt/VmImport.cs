@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
@@ -74,6 +75,10 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
         {
             registered = await Node.RegisterGuestAsync(uuid);
         }
+        if (registered is { Restart: true, Order: null } && review.Vm?.Content.Number("Priority") is > 0 and var priority)
+        {
+            await SetOrderAsync(priority);
+        }
         review.Notes.AddRange(registered is null ? ["it has no writable disk, so it is defined on this host only"] : []);
         if (starts)
         {
@@ -83,6 +88,19 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
             state = VmReport.Running;
         }
     });
+
+    /// <summary>oVirt starts the highest priority first. Its low, medium and high are 1, 50 and 100.</summary>
+    async Task SetOrderAsync(int priority)
+    {
+        try
+        {
+            registered = await Node.SetGuestAsync(uuid, new(Order: 101 - Math.Min(priority, 100)));
+        }
+        catch (Refusal refused) when (refused.Code == RefusalCode.Conflict)
+        {
+            review.Notes.Add($"its priority is not carried over yet: {refused.Message.TrimEnd('.')}");
+        }
+    }
 
     /// <summary>One VM's failure does not stop the others.</summary>
     async Task GuardAsync(Func<Task> work)

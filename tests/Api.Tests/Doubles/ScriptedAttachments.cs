@@ -5,13 +5,21 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.Api.Tests;
 
 /// <summary>Every disk is attached, and every libvirt request succeeds.</summary>
-sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions, IRestartTarget
+sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions, IGuestCommands, IRestartTarget
 {
     static readonly DefinitionReply registered = new("legacy", Guid.AllBitsSet, "v", DefinitionReply.Stopped, "a", "1-0", ["i"]);
 
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() => Task.FromResult<IReadOnlyList<DefinitionReply>>([registered]);
 
-    public Task<DefinitionReply> StartAsync(string guest) => Task.FromResult(registered);
+    public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) => Task.FromResult(registered);
+
+    public Task<DefinitionReply> StopAsync(string guest, StopGuestRequest request) => Task.FromResult(registered);
+
+    public Task<DefinitionReply> SetAsync(string guest, GuestSettingsRequest request) => Task.FromResult(registered);
+
+    public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) => Task.FromResult(new PowerOffReply(Runs: false));
+
+    public Task<DefinitionReply> RereadAsync(string guest) => Task.FromResult(registered);
 
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => Task.FromResult(new DefinitionStepReply(registered));
 

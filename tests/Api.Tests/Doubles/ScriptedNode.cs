@@ -54,6 +54,8 @@ sealed class ScriptedNode : INodeService
 
     public IGuestDefinitions Definitions { get; } = new ScriptedAttachments();
 
+    public IGuestCommands GuestControl { get; } = new ScriptedAttachments();
+
     public IRestartTarget RestartTarget { get; } = new ScriptedAttachments();
 
     public NotedEvents Noted { get; } = new();

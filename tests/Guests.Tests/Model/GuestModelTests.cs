@@ -22,7 +22,7 @@ public sealed class GuestModelTests
 
     [Fact]
     [Trait("sweep", "sim")]
-    public void A_marked_guest_runs_exactly_once_after_random_failures()
+    public void A_marked_guest_does_what_is_wanted_after_random_stories()
     {
         var (first, count) = (Setting("SPM_SEED", 1), Sweep.Seeds(sample: 1, whole: 8));
         var violations = Enumerable.Range(first, count).Select(seed => RestartWalk.Run((ulong)seed, rounds: 6)).OfType<string>().ToList();

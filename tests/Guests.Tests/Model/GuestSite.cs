@@ -85,7 +85,8 @@ sealed class GuestSite : IDisposable
     {
         var sources = Step(host, new(DefinitionAction.Sources, "", $"{domain.Root}")).Disks!.ToDictionary(one => one.Target);
         return PortableXml.Edit(domain, copy =>
-            copy.Disks.ToList().ForEach(disk => disk.Element.ReplaceWith(XElement.Parse(sources[disk.Target].Local))));
+            copy.Disks.Where(disk => sources.ContainsKey(disk.Target)).ToList()
+                .ForEach(disk => disk.Element.ReplaceWith(XElement.Parse(sources[disk.Target].Local))));
     }
 
     /// <summary>As <c>spm guest start</c>.</summary>

@@ -1,24 +1,26 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Node.Hosting;
 
 namespace OvirtSpm.Guests.Tests.Model;
 
 /// <summary>Two hosts with a power switch that receive restarted guests. The guest <c>vm</c> has 1 GiB, and runs on the second.</summary>
 sealed class RestartModel : IDisposable
 {
-    public RestartModel(bool isMarked = true, ulong seed = 1, Action<GuestWorld>? prepare = null)
+    public RestartModel(bool isMarked = true, ulong seed = 1, Action<GuestWorld>? prepare = null, string devices = "")
     {
         Site = new GuestSite(GuestWorld.Started(seed, world =>
         {
             world.Power = new ScriptedPower(world);
-            Array.ForEach(world.Hosts, host => host.ReceivesGuests = true);
+            Array.ForEach(world.Hosts, host => host.ReceivesGuests = host.FollowsLibvirt = true);
             prepare?.Invoke(world);
         }));
         foreach (var host in World.Hosts)
         {
             host.Libvirt.Hook = domain => RunHookAsync(host, domain);
+            host.Libvirt.Release = domain => ReleaseAsync(host, domain);
         }
-        var xml = GuestSite.Xml("", GuestSite.Disks[0]).Replace("<devices>", "<memory unit='GiB'>1</memory><devices>");
+        var xml = GuestSite.Xml("", GuestSite.Disks[0]).Replace("<devices>", $"<memory unit='GiB'>1</memory><devices>{devices}");
         Home.Libvirt.Define(Site.Render(Home, DomainXml.Parse(xml)));
         Site.Step(Home, new(DefinitionAction.Register, "vm") { Restart = isMarked });
         Start(Home);
@@ -51,7 +53,15 @@ sealed class RestartModel : IDisposable
     public void Dispose() => Site.Dispose();
 
     /// <summary>As <c>spm guest start</c>.</summary>
-    public DefinitionReply Start(GuestHost host) => World.Await(host.CallAsync(node => node.Definitions!.StartAsync("vm")));
+    public DefinitionReply Start(GuestHost host, bool force = false) =>
+        World.Await(host.CallAsync(node => node.GuestControl!.StartAsync("vm", new(force))));
+
+    /// <summary>As <c>spm guest stop</c>.</summary>
+    public DefinitionReply Stop(GuestHost host, bool force = false) => Await(host, node => node.GuestControl!.StopAsync("vm", new(force)));
+
+    /// <summary>As <c>spm guest set</c>.</summary>
+    public DefinitionReply Set(GuestHost host, GuestSettingsRequest settings) =>
+        World.Await(host.CallAsync(node => node.GuestControl!.SetAsync("vm", settings)));
 
     public DefinitionReply Mark(GuestHost host, bool isMarked) =>
         Site.Step(host, new(DefinitionAction.Register, "vm") { Restart = isMarked }).Guest!;
@@ -68,21 +78,79 @@ sealed class RestartModel : IDisposable
 
     public string WhyDown() => Assert.Single(Warnings(ProblemCode.GuestInterrupted)).Text;
 
-    /// <summary>The guest shuts down while its node does not run.</summary>
-    public void StopWithoutNode(GuestHost host)
+    /// <summary>The guest's QEMU ends, and libvirt calls the hook, whether or not the node runs.</summary>
+    /// <inheritdoc cref="ScriptedLibvirt.Exit"/>
+    public void End(GuestHost host, string? reason)
     {
-        var domain = host.Libvirt.Running!;
-        host.Libvirt.Exit();
-        HostRun.NoteUnsavedStop(host.Folder, domain, host.Boot);
+        var domain = host.Libvirt.Exit(reason)!;
+        NoteEnd(host, domain);
+        var release = host.CallAsync(node => node.Libvirt!.HookAsync(new("release", $"{domain.Root}")));
+        World.Scheduler.Run(World.Scheduler.Now + TimeSpan.FromMinutes(1), () => release.IsCompleted);
+        _ = release.Exception;
+    }
+
+    /// <summary>systemd has libvirt-guests stop the guest, and then switches the machine off.</summary>
+    public void ShutDown(GuestHost host, string reason = "shutdown")
+    {
+        host.IsStopping = true;
+        if (host.Libvirt.Running is not null)
+        {
+            End(host, reason);
+            Pass(3);
+        }
+        host.PowerOff();
+    }
+
+    /// <summary>As <c>virsh migrate</c>, until both hosts have a QEMU.</summary>
+    public void BeginMigration(GuestHost source, GuestHost destination)
+    {
+        source.Qemu?.Kill();
+        source.Qemu = new ScriptedQemu(World, source, "running") { Migration = "active" };
+        Site.Wait(10);
+        Site.Step(destination, DefinitionAction.Define);
+        var arriving = GuestSite.DefinedOn(destination)!;
+        ScriptedLibvirt.Write(destination.Libvirt.StartingMark, "");
+        Site.Hook(destination, "migrate", $"{arriving.Root}");
+        Site.Boot(destination, arriving);
+        destination.Qemu = new ScriptedQemu(World, destination, "inmigrate") { Migration = "active" };
+        File.Delete(destination.Libvirt.StartingMark);
+        Site.Wait(10);
+    }
+
+    public void CompleteMigration(GuestHost source, GuestHost destination)
+    {
+        source.Qemu!.MigrateTo(destination.Qemu!);
+        World.RunUntil(() => destination.IsWriter, "the switchover");
+        End(source, RunEnd.Migrated);
     }
 
     public void SetMaintenance(GuestHost host) =>
         World.Await(host.CallAsync(node => node.Hosts.SetPreferencesAsync(new HostWishesRequest(null, Maintenance: true))));
 
+    static void NoteEnd(GuestHost host, DomainXml domain)
+    {
+        host.Qemu?.Kill();
+        RunEnd.Note(host.Folder, domain, host.Boot, () => host.IsStopping);
+    }
+
+    static async Task ReleaseAsync(GuestHost host, DomainXml domain)
+    {
+        NoteEnd(host, domain);
+        await host.Service!.Libvirt!.HookAsync(new("release", $"{domain.Root}"));
+    }
+
+    /// <summary>Allows for a request that waits for minutes.</summary>
+    T Await<T>(GuestHost host, Func<NodeService, Task<T>> request)
+    {
+        var reply = host.CallAsync(request);
+        World.Scheduler.Run(World.Scheduler.Now + TimeSpan.FromMinutes(5), () => reply.IsCompleted);
+        return World.Await(reply);
+    }
+
     /// <summary>Does what libvirt and the hook's script do around a start.</summary>
     async Task RunHookAsync(GuestHost host, DomainXml domain)
     {
-        var (node, xml, mark) = (host.Service!, $"{domain.Root}", $"{host.Folder.Root}/run/libvirt/spm/vm.starting");
+        var (node, xml, mark) = (host.Service!, $"{domain.Root}", host.Libvirt.StartingMark);
         Starts.Add(host.Name);
         await BeforeHook(host);
         ScriptedLibvirt.Write(mark, "");
@@ -97,9 +165,12 @@ sealed class RestartModel : IDisposable
         }
         catch (Refusal)
         {
-            await node.Libvirt!.HookAsync(new("release", xml));
+            await ReleaseAsync(host, domain);
             throw;
         }
-        File.Delete(mark);
+        finally
+        {
+            File.Delete(mark);
+        }
     }
 }

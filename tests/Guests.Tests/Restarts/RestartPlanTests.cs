@@ -9,6 +9,8 @@ public sealed class RestartPlanTests
 {
     const long GiB = 1L << 30;
 
+    const string NoRoom = "the receiving hosts have too little memory left. To start it on a host, run 'spm guest start small' there";
+
     static readonly DateTimeOffset Now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Theory]
@@ -28,9 +30,9 @@ public sealed class RestartPlanTests
     {
         var site = Site([Silent(1), Receiver(2, 10), Receiver(3, 7)], Run("small", 2), Run("large", 8), Run("middle", 6), Run("late", 2));
 
-        var plan = RestartPlan.Of(site).Select(one => $"{one.Run.Name}: {(one.Targets is [var first, ..] ? first.Name : one.Why)}");
+        var plan = RestartPlan.Of(site).Select(one => $"{one.Guest.Name}: {(one.Targets is [var first, ..] ? first.Name : one.Why)}");
 
-        Assert.Equal(["large: h2", "middle: h3", "late: h2", "small: no receiving host has 2 GiB of memory left"], plan);
+        Assert.Equal(["large: h2", "middle: h3", "late: h2", $"small: {NoRoom}"], plan);
     }
 
     [Fact]
@@ -44,32 +46,67 @@ public sealed class RestartPlanTests
     }
 
     [Theory]
-    [InlineData("h2", false)]
-    [InlineData("h1 h2", false)]
-    [InlineData("h3", true)]
-    [InlineData("h1 h4", true)]
-    public void A_guest_is_down_only_if_no_host_that_has_its_disks_may_run_it(string writers, bool isDown)
+    [InlineData("h2", "Running")]
+    [InlineData("h1 h2", "Running")]
+    [InlineData("h1", "Down")]
+    [InlineData("h3", "Unknown")]
+    [InlineData("h1 h4", "Down")]
+    public void A_guest_is_down_only_if_no_host_that_has_its_disks_may_run_it(string writers, string standing)
     {
         var run = Run("db", 1) with { Writers = writers.Split(' ') };
         var site = Site([Silent(1), Receiver(2, 8), Silent(3), new(4, "h4", "", Presence.Left)], run);
 
-        Assert.Equal(isDown, RestartPlan.IsDown(site, run));
+        Assert.Equal(standing, $"{GuestStanding.Of(run, site).State}");
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void The_guests_of_a_node_that_has_stopped_are_not_down(bool isMarked)
+    public void The_guests_of_a_node_that_has_stopped_are_not_restarted(bool isMarked)
     {
         var run = Run("db", 1) with { IsMarked = isMarked };
 
-        Assert.Empty(RestartPlan.Of(Site([new(1, "h1", "", Presence.Left), Receiver(2, 8)], run)));
+        var decision = Assert.Single(RestartPlan.Of(Site([new(1, "h1", "", Presence.Left), Receiver(2, 8)], run)));
+
+        Assert.Equal((Standing.Unknown, 0), (decision.Standing.State, decision.Targets.Count));
+    }
+
+    [Fact]
+    public void H29_free_disks_are_no_evidence_of_a_failure()
+    {
+        var run = Run("db", 1) with { Writers = [], DownFor = TimeSpan.FromHours(1) };
+        HostStanding[] unproven = [Receiver(1, 8), Silent(1), new(1, "h1", "", Presence.Left)];
+
+        Assert.All(unproven, host => Assert.Empty(Assert.Single(RestartPlan.Of(Site([host, Receiver(2, 8)], run))).Targets));
+        Assert.NotEmpty(Assert.Single(RestartPlan.Of(Site([Silent(1) with { IsGone = true }, Receiver(2, 8)], run))).Targets);
+    }
+
+    [Fact]
+    public void H31_huge_pages_and_ordinary_memory_have_separate_accounts()
+    {
+        var huge = Run("huge", 4) with { Memory = new(4 * GiB, IsHuge: true) };
+        var withPages = Receiver(3, 1) with { Room = new(GiB) { FreeHugeBytes = 16 * GiB } };
+
+        var plan = RestartPlan.Of(Site([Silent(1), Receiver(2, 8), withPages], huge, Run("plain", 2)));
+
+        Assert.Equal(["huge: h3", "plain: h2"], plan.Select(one => $"{one.Guest.Name}: {Assert.Single(one.Targets).Name}"));
+    }
+
+    [Fact]
+    public void Lower_orders_get_the_memory_first_and_only_allowed_hosts_are_tried()
+    {
+        var first = Run("first", 2) with { Order = 1, Hosts = ["h1", "h2"] };
+
+        var plan = RestartPlan.Of(Site([Silent(1), Receiver(2, 8), Receiver(3, 3)], Run("large", 8), first));
+
+        Assert.Equal(["first: h2", "large: "], plan.Select(one => $"{one.Guest.Name}: {string.Concat(one.Targets.Select(to => to.Name))}"));
     }
 
     [Fact]
     public void Readiness_names_the_missing_fence_agent_and_the_guests_that_would_find_no_room()
     {
-        var site = Site([Receiver(1, 50) with { CanBeCutOff = false }, Receiver(2, 5)], Run("a", 4), Run("b", 2), Run("c", 1));
+        var unfenced = Receiver(1, 50) with { FenceProblem = HostRoom.NoFenceAgent };
+        var site = Site([unfenced, Receiver(2, 5)], Run("a", 4), Run("b", 2), Run("c", 1));
 
         Assert.Equal(
             [
@@ -97,15 +134,16 @@ public sealed class RestartPlanTests
     [InlineData("<memory unit='bytes'>7</memory>", 7)]
     [InlineData("", 0)]
     public void Memory_has_the_units_of_libvirt(string element, long bytes) =>
-        Assert.Equal(bytes, GuestMemory.Of(DomainXml.Parse($"<domain><name>a</name><uuid>{Guid.AllBitsSet}</uuid>{element}</domain>")));
+        Assert.Equal(
+            bytes, GuestMemory.Of(DomainXml.Parse($"<domain><name>a</name><uuid>{Guid.AllBitsSet}</uuid>{element}</domain>")).Bytes);
 
     static HostStanding Silent(int id) => new(id, $"h{id}", "", Presence.Silent) { IsSeen = true };
 
     static HostStanding Receiver(int id, int freeGiB) =>
-        new(id, $"h{id}", "", Presence.Renewing) { Room = new(freeGiB * GiB), CanBeCutOff = true };
+        new(id, $"h{id}", "", Presence.Renewing) { Room = new(freeGiB * GiB) { FreeHugeBytes = 0 } };
 
-    static OpenRun Run(string name, int gib) =>
-        new(Guid.Empty, name, Guid.Empty, "h1") { IsMarked = true, MemoryBytes = gib * GiB, Writers = ["h1"] };
+    static WantedGuest Run(string name, int gib) =>
+        new(Guid.Empty, name, Guid.Empty, "h1") { IsMarked = true, Memory = new(gib * GiB, IsHuge: false), Writers = ["h1"] };
 
-    static RestartSite Site(HostStanding[] hosts, params OpenRun[] runs) => new(hosts, runs, Now, TimeSpan.FromHours(1));
+    static RestartSite Site(HostStanding[] hosts, params WantedGuest[] runs) => new(hosts, runs, Now, TimeSpan.FromHours(1));
 }

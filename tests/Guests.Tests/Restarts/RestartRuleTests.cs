@@ -75,11 +75,11 @@ public sealed class RestartRuleTests
     }
 
     [Fact]
-    public void H23_a_guest_that_was_shut_down_without_its_node_stays_off_after_a_reboot()
+    public void H29_a_guest_that_was_shut_down_without_its_node_stays_off_after_a_reboot()
     {
         using var model = new RestartModel();
         model.Home.StopNode();
-        model.StopWithoutNode(model.Home);
+        model.End(model.Home, "shutdown");
 
         model.Home.PowerOff();
         model.Home.PowerOn();
@@ -90,7 +90,7 @@ public sealed class RestartRuleTests
     }
 
     [Fact]
-    public void H23_a_guest_that_its_last_host_has_saved_is_not_booted_elsewhere()
+    public void H29_a_guest_that_its_last_host_has_saved_is_not_booted_elsewhere()
     {
         using var model = new RestartModel();
         ScriptedLibvirt.Write($"{model.Home.Folder.Root}/var/lib/libvirt/qemu/save/vm.save", "");
@@ -127,49 +127,44 @@ public sealed class RestartRuleTests
     }
 
     [Fact]
-    public void H25_a_guest_whose_starts_fail_gets_three_attempts_across_a_change_of_SPM()
+    public void H25_a_guest_that_keeps_crashing_gets_three_attempts_across_a_change_of_SPM()
     {
-        using var model = new RestartModel { StartsFail = true };
-        model.Home.PowerOff();
-        model.Pass(60);
-        model.Home.PowerOn();
-        model.Pass(30);
-        Assert.Equal(["host2", "host1"], model.Starts);
-
-        model.Other.StopNode();
-        model.Pass(20);
-        model.Other.Start();
-        model.Pass(420);
+        using var model = new RestartModel();
+        for (var crash = 1; crash <= 4; crash++)
+        {
+            model.End(model.Home, "crashed");
+            if (crash == 2)
+            {
+                model.Other.StopNode();
+                model.Pass(20);
+                model.Other.Start();
+            }
+            model.Pass(150);
+        }
 
         Assert.Equal(HostReport.Leading, model.Home.Service!.Status().Role);
-        Assert.Equal(["host2", "host1", "host2", "host2"], model.Starts);
-        Assert.Equal(3, model.World.Events.Of(EventKind.RestartFailed).Count);
+        Assert.Equal(["host2", "host2", "host2", "host2"], model.Starts);
         Assert.Contains("used up its 3 attempts", model.WhyDown());
-        model.StartsFail = false;
         model.Start(model.Home);
         Assert.Null(model.Site.Stored()!.Restarts);
     }
 
     [Fact]
-    public void H26_a_restart_copies_no_autostart_and_the_returning_host_does_not_start_the_guest()
+    public void H25_a_start_whose_QEMU_never_ran_costs_no_attempt_and_is_repeated_ever_more_rarely()
     {
-        using var model = new RestartModel();
-        model.Home.Libvirt.EnableAutostartAsync(Guid.Parse(GuestSite.Uuid)).Wait();
-        model.Pass(10);
+        using var model = new RestartModel { StartsFail = true };
         model.Home.PowerOff();
-        model.Pass(20);
-        Assert.Equal(["host1"], model.RunsOn);
-        Assert.False(model.Other.Folder.HasAutostart("vm"));
-        model.Site.Stop(model.Other);
+
+        model.Pass(600);
+
+        Assert.InRange(model.Starts.Count, 5, 9);
+        Assert.Null(model.Site.Stored()!.Restarts);
+        Assert.Single(model.World.Events.Of(EventKind.RestartFailed));
+        Assert.Contains("/srv/tools.img", model.WhyDown());
+        model.StartsFail = false;
         model.Home.PowerOn();
-        model.Pass(30);
-
-        var atBoot = new LibvirtHookRequest("prepare", $"{GuestSite.DefinedOn(model.Home)!.Root}") { IsAutostart = true };
-        var refused = Assert.Throws<Refusal>(() => model.World.Await(model.Home.CallAsync(node => node.Libvirt!.HookAsync(atBoot))));
-
-        Assert.Contains("it ran last on 'host1'. To start it here, run 'spm guest start vm'", refused.Message);
-        Assert.False(model.Home.IsWriter);
-        model.Start(model.Home);
+        model.Pass(60);
+        Assert.Single(model.RunsOn);
     }
 
     [Theory]

@@ -146,7 +146,7 @@ public sealed class RestartTests
         model.World.Power!.Uncovered.Add("host1");
         model.Pass(20);
 
-        Assert.Contains("if 'host1' failed: a fence agent", Assert.Single(model.Warnings(ProblemCode.RestartUnready)).Text);
+        Assert.Contains("'host1' failed: on 'host2', a fence agent", Assert.Single(model.Warnings(ProblemCode.RestartUnready)).Text);
     }
 
     [Fact]

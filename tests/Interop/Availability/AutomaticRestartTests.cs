@@ -21,8 +21,8 @@ public sealed class AutomaticRestartTests
         await CountingGuest.CreateAsync(rack, "saved", then: $"{MarkAndStart("saved")}; virsh managedsave saved");
         await CountingGuest.CreateAsync(rack, "plain");
         var listed = await b.DoAsync(Regex.Replace(ManualSection.Script(Guide, "Mark a guest"), @"\bdb\b", guest.Name));
-        Assert.Matches(@"vm +running +hosta +\S+ +on\n", listed);
-        Assert.Matches(@"plain +running +hosta +\S+ +off\n", listed);
+        Assert.Matches(@"vm +running +hosta +\S+ +on\b", listed);
+        Assert.Matches(@"plain +running +hosta +\S+ +off\b", listed);
 
         await FailOverAsync(guest, a, b, "first");
         // R39: a host that was found off stays off.
@@ -35,10 +35,13 @@ public sealed class AutomaticRestartTests
         await b.PowerAsync("on");
         await b.ReadyAsync();
         Assert.Equal(("vm", ""), (await a.DoAsync("virsh list --name"), await b.DoAsync("virsh list --name")));
-        await a.UntilAsync($"{RackHost.Get}/health | grep \"guest 'plain' is interrupted\"");
+        await a.UntilAsync($"{RackHost.Get}/health | grep \"guest 'plain' .*spm guest start plain\"");
         var events = await a.DoAsync(ManualSection.Script(Guide, "After a failure"));
         Assert.Contains("guest 'vm' was restarted on 'hosta' after a failure of 'hostb'", events);
         await a.DoAsync("spm guest start plain; virsh start saved");
+        await b.DoAsync(ManualSection.Script(Guide, "Order and hosts").Replace("db", "plain").Replace("host1,host2", "hosta,hostb"));
+        await b.DoAsync("spm guest stop plain --force");
+        Assert.Matches(@"plain +stopped +hosta +\S+ +off +1 +hosta,hostb", await b.DoAsync("spm guest list --all"));
         await guest.VerifyAsync(a, stops: 4);
     }
 

@@ -17,7 +17,10 @@ public sealed class OvirtImportTests : IAsyncLifetime
     static readonly OvfSample web = new OvfSample(1, "web") { Snapshots = Snapshot(1, "before upgrade") }
         .WithDisk(1, "os", layers: 2, item: Pci(9)).WithNic(1, "", Pci(7));
 
-    static readonly OvfSample db = new OvfSample(2, "db") { Settings = "<BiosType>1</BiosType>" }
+    static readonly OvfSample db = new OvfSample(2, "db")
+    {
+        Settings = "<BiosType>1</BiosType><AutoStartup>true</AutoStartup><Priority>100</Priority>",
+    }
         .WithDisk(2, "os", item: Pci(0, bus: 5)).WithDisk(3, "data", bus: "VirtIO_SCSI").WithNic(1, "", Pci(0, bus: 3))
         .With(15, "disk", "cdrom");
 
@@ -62,6 +65,7 @@ public sealed class OvirtImportTests : IAsyncLifetime
         var repeated = await host.TypeAsync(Import);
 
         Assert.Matches("(?s)HostedEngine .*: skipped.*db .*: present.*web .*: imported.*win .*: refused.*--new-tpm", repeated.Output);
+        Assert.Equal([1, null], (await host.GetAsync<Contracts.DefinitionReply[]>("definitions")).Select(guest => guest.Order));
         Assert.Equal(1, repeated.ExitCode);
         Assert.Equal(before, await host.DoAsync(fingerprint));
         Assert.Matches("before upgrade .*2020-01-01", await host.DoAsync("spm snapshot list web-os"));

@@ -144,6 +144,10 @@ public sealed class RouteRoleTests
         Admin PUT /v1/definitions/{guest}
         Admin DELETE /v1/definitions/{guest}
         Admin POST /v1/definitions/{guest}/start
+        Operator POST /v1/definitions/{guest}/stop
+        Admin POST /v1/definitions/{guest}/settings
+        Member POST /v1/definitions/{guest}/power-off
+        Member GET /v1/definitions/{guest}/record
         Member POST /v1/definitions/{guest}/restart
         Member GET /v1/restart-room
         Admin PUT /v1/definition-steps

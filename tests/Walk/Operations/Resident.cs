@@ -9,7 +9,11 @@ sealed class Resident(Pool pool)
 
     public static readonly (string Command, string Word) Feature = ("guest register", "--restart");
 
-    public static readonly Operation[] All = [new("mark", Mark) { Needs = Platform.Libvirt, Requires = Feature }];
+    public static readonly Operation[] All =
+    [
+        new("mark", Mark) { Needs = Platform.Libvirt, Requires = Feature },
+        new("stop-and-start", StopAndStart) { Needs = Platform.Libvirt, Requires = ("guest", "stop"), Locks = [Name] },
+    ];
 
     /// <summary>The hosts that have run it since the last check, and until when each may be fenced for that.</summary>
     readonly ConcurrentDictionary<Host, TimeSpan> mayFenceUntil = [];
@@ -82,6 +86,16 @@ sealed class Resident(Pool pool)
             user.AwaitEndOfFailure();
         }
         user.Finish($"guest register {Name} --restart on");
+    }
+
+    static void StopAndStart(Operator user)
+    {
+        user.Finish($"guest set {Name} --order {user.Random.Next(10)}");
+        user.Finish($"guest stop {Name} --force");
+        user.AwaitEndOfFailure();
+        var (resident, host) = (user.Pool.Resident!, user.AnyHost);
+        Retry.Run($"start {Name}", () => user.Spm($"guest start {Name}", host));
+        resident.current = resident.Find().SingleOrDefault() ?? resident.current;
     }
 
     static bool IsQemu(int process)

@@ -11,8 +11,6 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() =>
         Task.FromResult<IReadOnlyList<DefinitionReply>>(world.Guests.ConvertAll(guest => guest.Describe()));
 
-    public Task<DefinitionReply> StartAsync(string guest) => throw new NotSupportedException();
-
     public async Task<DefinitionStepReply> StepAsync(DefinitionStep step)
     {
         var guest = world.Guests.Find(one => one.Name == step.Guest || $"{one.Uuid}" == step.Guest);

@@ -69,6 +69,5 @@ public sealed class DefinitionMoveTests
 
         public Task<IReadOnlyList<DefinitionReply>> ListAsync() => throw new NotSupportedException();
 
-        public Task<DefinitionReply> StartAsync(string guest) => throw new NotSupportedException();
     }
 }

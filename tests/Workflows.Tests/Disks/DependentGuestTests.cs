@@ -69,8 +69,6 @@ public sealed class DependentGuestTests
     {
         public Task<IReadOnlyList<DefinitionReply>> ListAsync() => throw new NotSupportedException();
 
-        public Task<DefinitionReply> StartAsync(string name) => throw new NotSupportedException();
-
         public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => Task.FromResult(new DefinitionStepReply { Users = [guest] });
     }
 }

@@ -9,6 +9,23 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 {
     public bool Covers(HostRecord host) => host.Url.Length > 0 && agents.Has(host.Name);
 
+    /// <inheritdoc cref="Coordination.Hosts.DiskClaims.WhyUnusable"/>
+    public string? WhyUnusable(HostRecord host)
+    {
+        try
+        {
+            foreach (var level in agents.LevelsOf(host.Name))
+            {
+                level.RequireUsable();
+            }
+            return null;
+        }
+        catch (Refusal unusable)
+        {
+            return unusable.Message.TrimEnd('.');
+        }
+    }
+
     public async Task<HostSign> ProbeAsync(HostRecord host)
     {
         if (!await MachineProbe.AnswersAsync(host.Url))

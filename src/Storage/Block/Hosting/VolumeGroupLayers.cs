@@ -84,6 +84,8 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
     public async Task<bool> IsOpenAsync(Guid volume) => IsPostponed(volume)
         || activator.Find(volume) is { Export.IsClosed: false } there && (await there.Served.UsersAsync(TimeSpan.Zero)).Count > 0;
 
+    public bool IsFenced(HostRecord host) => FencedBoot.Covers(domain.Latest.Tags, host);
+
     /// <remarks>
     /// The version includes the slot's generation, because an offline merge changes the contents without renewing the write stamp.
     /// </remarks>

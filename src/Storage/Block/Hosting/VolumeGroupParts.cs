@@ -76,7 +76,7 @@ static class VolumeGroupParts
         var multipath = new KernelMultipath(new MultipathDaemon(ThisHost.BootClock));
         var paths = new PathWatch(multipath, () => domain.Lun.DevicePaths, domain.Timing, ThisHost.BootClock, log);
         domain.Devices.HasNoPath = paths.HasNoPath;
-        var crypt = new EncryptionWatch(() => LuksDevices.ReadAsync(domain.Lun.DevicePaths));
+        var crypt = new EncryptionWatch(() => LuksDevices.ReadAsync(domain.Lun.DevicePaths, Path.Combine(options.State, "luks")));
         var renewals = new RenewalFile(node.Sockets, domain, identity.HostId, identity.BootId);
         var devices = new DeviceWatch(domain, openAgain, () => membership.Keeper?.LastRenewal) { Renewals = renewals };
         var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log)
@@ -88,7 +88,8 @@ static class VolumeGroupParts
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
             Counters(node, domain, space), log)
         {
-            Paths = paths, Crypt = crypt, Power = power, Claims = new(fences.TryAsync) { CanFence = power.Covers },
+            Paths = paths, Crypt = crypt, Power = power,
+            Claims = new(fences.TryAsync) { CanFence = power.Covers, WhyUnusable = power.WhyUnusable },
             Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
         };
         return new KindParts(volumes, guests, growth.Refusals)

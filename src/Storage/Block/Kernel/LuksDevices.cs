@@ -15,33 +15,33 @@ static class LuksDevices
     /// <summary>The last read of each LUN. One that hangs is not followed by another.</summary>
     static readonly ConcurrentDictionary<string, SharedRun<Task<LuksHeader?>>> reads = [];
 
-    /// <summary>The UUIDs of the headers that this process has seen below their opened devices.</summary>
-    static readonly ConcurrentDictionary<Guid, bool> seen = [];
-
     /// <param name="paths">The devices of a domain. Files are left out, because their encryption is the file system's matter.</param>
-    public static async Task<DomainEncryption> ReadAsync(IEnumerable<string> paths)
+    /// <param name="seen">A node's folder with a file for each header that it has seen below the opened device.</param>
+    public static async Task<DomainEncryption> ReadAsync(IEnumerable<string> paths, string? seen = null)
     {
         List<(string, CryptLayer?)> devices = [];
         foreach (var path in paths.Where(IsDevice))
         {
-            devices.Add((path, await LayerOfAsync(path)));
+            devices.Add((path, await LayerOfAsync(path, seen)));
         }
         return new DomainEncryption(devices);
     }
 
     /// <returns>Null unless the device is encrypted.</returns>
-    public static async Task<CryptLayer?> LayerOfAsync(string path)
+    public static async Task<CryptLayer?> LayerOfAsync(string path, string? seen = null)
     {
         var crypt = BackingDevice.Of(path).Crypt;
         if (crypt is null || await HeaderOfAsync(crypt.Lun) is not (true, var header))
         {
             return crypt;
         }
-        if (header?.Uuid is { } uuid && uuid == crypt.Uuid)
+        var mark = seen is null || crypt.Uuid is null ? null : Path.Combine(seen, $"{crypt.Uuid}");
+        if (mark is not null && header?.Uuid == crypt.Uuid && !File.Exists(mark))
         {
-            seen[uuid] = true;
+            Directory.CreateDirectory(seen!);
+            await File.WriteAllBytesAsync(mark, []);
         }
-        return crypt.With(header, hadHeader: crypt.Uuid is { } own && seen.ContainsKey(own));
+        return crypt.With(header, hadHeader: File.Exists(mark));
     }
 
     public static async Task<bool> IsLockedAsync(string path) =>

@@ -1,0 +1,34 @@
+namespace OvirtSpm.Contracts;
+
+/// <summary>The values of <see cref="DefinitionReply.Down"/>.</summary>
+public static class DownCause
+{
+    public const string Crashed = "crashed", WithHost = "with-host", Saved = "saved", Unknown = "unknown";
+}
+
+/// <param name="Force">Starts the guest although its newest data is outside the pool, and so gives that data up.</param>
+/// <param name="OnlyIfWanted">Refuses a guest that was stopped on purpose.</param>
+public sealed record StartGuestRequest(bool Force = false, bool OnlyIfWanted = false);
+
+/// <param name="Force">Cuts the guest's power, instead of pressing its power button.</param>
+public sealed record StopGuestRequest(bool Force = false);
+
+/// <summary>Changes a registered guest's settings. Those that are omitted stay.</summary>
+/// <param name="Restart">Sets or removes the mark for restarts.</param>
+/// <param name="Autostart">Whether the guest starts at the boot of its host.</param>
+/// <param name="Order">From 0 to 9999. The pool starts the lower orders first, and the guests without one last.</param>
+/// <param name="Hosts">The hosts on which the pool may start the guest. An empty list allows all.</param>
+/// <param name="RemovesOrder">Removes the order.</param>
+public sealed record GuestSettingsRequest(
+    bool? Restart = null, bool? Autostart = null, int? Order = null, IReadOnlyList<string>? Hosts = null, bool RemovesOrder = false)
+{
+    public const int HighestOrder = 9999;
+}
+
+/// <summary>A node asks a guest's host to carry out the stop that the record wants.</summary>
+/// <param name="Force">Cuts the guest's power.</param>
+/// <param name="OnlyChecks">Only asks whether the guest still runs.</param>
+public sealed record PowerOffRequest(bool Force, bool OnlyChecks);
+
+/// <param name="Runs">The guest still has a QEMU or its disks on that host.</param>
+public sealed record PowerOffReply(bool Runs);

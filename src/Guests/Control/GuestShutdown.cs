@@ -1,0 +1,125 @@
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
+
+namespace OvirtSpm.Guests.Control;
+
+/// <summary>Stores the wish to stop a guest, and then has the guest's host carry it out.</summary>
+sealed class GuestShutdown(
+    LiveHost host, DefinitionStore store, DiskSources sources, HostSilence silence, RestartHost machine, GuestFolder folder)
+{
+    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    /// <summary>A guest that is still booting ignores its power button, so the button is pressed again.</summary>
+    static readonly TimeSpan PressEvery = TimeSpan.FromSeconds(20);
+
+    static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500), AnswerLimit = TimeSpan.FromSeconds(10);
+
+    public async Task<DefinitionReply> StopAsync(RegisteredGuest guest, StopGuestRequest request)
+    {
+        host.Membership.Version.Require($"guest '{guest.Name}' was not stopped");
+        if (guest.Valid.IsRunning && await FindHostAsync(guest) is { Presence: Presence.Renewing })
+        {
+            RefuseOtherManager(guest);
+        }
+        guest = await store.ChangeAsync(guest, now => now.Valid with { IsStopWanted = true, Down = null });
+        store.TellSpm(guest);
+        var began = host.Clock.GetTimestamp();
+        (string? Host, long At) pressed = default;
+        while (guest.Valid.IsRunning)
+        {
+            if (await FindHostAsync(guest) is not { } member || await IsOffAsync(member))
+            {
+                return Stopped(guest) with { Warnings = [$"'{guest.Valid.Host}' does not answer, so the stop was only recorded"] };
+            }
+            var isDue = pressed.Host != member.Name || host.Clock.GetElapsedTime(pressed.At) >= PressEvery;
+            var runs = await TryPowerOffAsync(guest, member, new(request.Force, OnlyChecks: !isDue));
+            if (isDue && runs is not null)
+            {
+                pressed = (member.Name, host.Clock.GetTimestamp());
+            }
+            if (runs != false)
+            {
+                await host.PauseAsync(Poll);
+            }
+            guest = await store.ReadAsync(guest.Volume);
+            if (!guest.Valid.IsStopWanted)
+            {
+                throw Refusal.Conflict($"the stop of guest '{guest.Name}' was cancelled by a start.");
+            }
+            if (runs == false && guest.Valid.Host == member.Name && !await IsWrittenElsewhereAsync(guest, member))
+            {
+                break;
+            }
+            if (guest.Valid.IsRunning && host.Clock.GetElapsedTime(began) >= Limit)
+            {
+                throw runs is null ? Unanswered(guest, member) : StillRuns(guest, member);
+            }
+        }
+        return Stopped(guest);
+    }
+
+    /// <summary>On the guest's host. The record decides, so that a late request does not stop a later run.</summary>
+    public async Task<PowerOffReply> PowerOffAsync(RegisteredGuest guest, PowerOffRequest request)
+    {
+        if (!request.OnlyChecks && guest.Valid.IsStopWanted && folder.HasProcess(guest.Name))
+        {
+            RefuseOtherManager(guest);
+            try
+            {
+                await (request.Force ? host.Libvirt.DestroyAsync(guest.Uuid) : host.Libvirt.ShutDownAsync(guest.Uuid));
+            }
+            catch (Refusal) when (!folder.HasProcess(guest.Name))
+            {
+                // The guest has just powered itself off.
+            }
+        }
+        return new(folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null);
+    }
+
+    static DefinitionReply Stopped(RegisteredGuest guest) => guest.Describe() with { State = DefinitionReply.Stopped };
+
+    static Refusal StillRuns(RegisteredGuest guest, HostStanding member) => Refusal.Conflict(
+        $"guest '{guest.Name}' still runs on '{member.Name}' after {Limit.TotalMinutes:0} minutes. It stays off once it has shut down. "
+        + $"To cut its power, run 'spm guest stop {guest.Word} --force'.");
+
+    static Refusal Unanswered(RegisteredGuest guest, HostStanding member) => Refusal.Unavailable(
+        $"guest '{guest.Name}' may still run on '{member.Name}', whose node does not answer. The pool will not start the guest again. "
+        + "Start that node and repeat the command, or shut the guest down there with virsh.");
+
+    /// <summary>H28: that manager would start the guest again.</summary>
+    void RefuseOtherManager(RegisteredGuest guest)
+    {
+        if (folder.Manager is { } manager)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was not stopped, because {manager} manages its host. Stop it with {manager}.");
+        }
+    }
+
+    async Task<HostStanding?> FindHostAsync(RegisteredGuest guest) =>
+        (await silence.ReadAsync()).Hosts.Where(member => member.Name == guest.Valid.Host).MinBy(member => member.Presence);
+
+    async Task<bool> IsOffAsync(HostStanding member) => member.Presence != Presence.Renewing && !await machine.AnswersAsync(member.Url);
+
+    /// <summary>The destination of a migration has the disks a few seconds before the record names it.</summary>
+    async Task<bool> IsWrittenElsewhereAsync(RegisteredGuest guest, HostStanding asked)
+    {
+        var writers = (await WantedGuest.AmongAsync([guest], host.Node())).SelectMany(open => open.Writers ?? []);
+        return writers.Intersect(silence.Renewing()).Any(writer => writer != asked.Name);
+    }
+
+    /// <returns>Whether the guest still runs there; null if the host does not answer.</returns>
+    async Task<bool?> TryPowerOffAsync(RegisteredGuest guest, HostStanding member, PowerOffRequest request)
+    {
+        try
+        {
+            var reply = member.Id == host.Id
+                ? PowerOffAsync(guest, request) : host.PeerAt(member.Url).PowerOffAsync($"{guest.Uuid}", request);
+            return (await reply.WaitAsync(AnswerLimit, host.Clock)).Runs;
+        }
+        catch (Exception silent) when (silent is TimeoutException or Refusal { Code: RefusalCode.Unavailable })
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,25 @@
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>H32: the hosts on which the pool may start a guest.</summary>
+/// <remarks>Another host may have other data in the same directory, or another device at the same address.</remarks>
+static class AllowedHosts
+{
+    /// <returns>Null for all hosts.</returns>
+    public static IReadOnlyList<string>? Of(GuestRecord record, DomainXml definition)
+    {
+        if (record.Hosts is { } chosen)
+        {
+            return chosen is [] ? null : chosen;
+        }
+        return record.Host is { } own && PortabilityCheck.UsesHost(definition) ? [own] : null;
+    }
+
+    public static IEnumerable<string> NotesOnMarking(RegisteredGuest guest)
+    {
+        if (guest.Valid.Hosts is null && Of(guest.Valid, guest.Definition) is [var own])
+        {
+            yield return $"guest '{guest.Name}' uses a device or directory of its host, so it is restarted only on '{own}'. If other hosts "
+                + $"have the same one, allow them with 'spm guest set {guest.Word} --hosts HOST,HOST'";
+        }
+    }
+}

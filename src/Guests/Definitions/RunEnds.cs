@@ -1,0 +1,86 @@
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>Turns the end of a run on this host into what the guest's record wants afterwards.</summary>
+sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, Func<bool> isHostStopping)
+{
+    /// <summary>If this node still runs after that time, its host is not shutting down any more.</summary>
+    static readonly TimeSpan ShutdownTime = TimeSpan.FromMinutes(10);
+
+    readonly OutsideData outside = new(folder);
+    long? shutdownSeenAt;
+
+    /// <summary>A guest has ended with this host, which must not start it again before it has booted.</summary>
+    public bool HasSeenShutdown => shutdownSeenAt is { } at && host.Clock.GetElapsedTime(at) < ShutdownTime;
+
+    bool HasRisen => host.Membership.Version.HasRisen;
+
+    /// <summary>What the hook has noted. Without that, the node has seen the end first, or the start has failed.</summary>
+    public RunEnd Observe(Guid guest, string name, HostRun run)
+    {
+        if (RunEnd.Read(folder, guest, run) is { } noted)
+        {
+            return noted;
+        }
+        var reason = folder.IsStarting(name) ? RunEnd.NotStarted : LibvirtLog.ReasonOfEnd(folder.Root, name);
+        return new(run.Id, run.Boot, reason, isHostStopping());
+    }
+
+    /// <summary>Whether the record lacks the end, or its reason, which a libvirt that was down logs only on its return.</summary>
+    public bool IsMissingFrom(GuestRecord? record, RunEnd end)
+    {
+        // H30: after a migration, the record belongs to the other host.
+        if (record is not { IsMoving: false } || (record.Run, record.Host) != (end.Run, host.Membership.Identity.Name))
+        {
+            return false;
+        }
+        return end.Reason != RunEnd.Migrated && (record.IsRunning || record.Down == DownCause.Unknown && end.Reason is not null);
+    }
+
+    /// <inheritdoc cref="GuestRecord.Outside"/>
+    public string? OutsideOf(RegisteredGuest running) => HasRisen ? outside.OfRunning(running) : null;
+
+    /// <param name="end">Null for a stop that a node of version 1.4.0 has noted.</param>
+    public GuestRecord Close(RegisteredGuest guest, GuestRecord record, RunEnd? end)
+    {
+        record = record with { IsRunning = false, RunDisks = null, Down = null };
+        if (!HasRisen)
+        {
+            return record;
+        }
+        if (end is { IsHostStopping: true } && end.Boot == host.Membership.Identity.BootId)
+        {
+            shutdownSeenAt = host.Clock.GetTimestamp();
+        }
+        // H28: another manager decides what should run.
+        var down = record.IsStopWanted || folder.Manager is not null ? null : end?.DownCauseOf(RestartMark.IsIn(record));
+        // A user who stops a guest gives up a drive that only the running guest has.
+        return record with { Down = down, Outside = outside.OfStopped(guest) ?? (down is null ? null : record.Outside) };
+    }
+
+    /// <summary>Call this once the record has the end.</summary>
+    public void Conclude(RegisteredGuest guest, HostRun run, RunEnd? end)
+    {
+        // The hook may have added the reason in the meantime.
+        if (RunEnd.Read(folder, guest.Uuid, run) == end)
+        {
+            RunEnd.Delete(folder, guest.Uuid);
+        }
+        if (guest.Record is not { IsRunning: false } record || record.Run != run.Id)
+        {
+            return;
+        }
+        if (end is { IsHostStopping: false } && end.IsCrash())
+        {
+            var text = $"the QEMU of guest '{guest.Name}' has crashed on '{record.Host}'";
+            host.Log.Warn(text);
+            host.Node().History.Note(PoolEvent.Of(EventKind.GuestCrashed, text) with { Guest = guest.Name });
+        }
+        if (record.Down is not null)
+        {
+            store.TellSpm(guest);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+using OvirtSpm.Guests.Control;
+
+namespace OvirtSpm.Guests.Restarts;
+
+/// <summary>Words the problem of each guest that is not as it is wanted, with its remedy.</summary>
+static class GuestWarnings
+{
+    /// <summary>A host that has just joined answers, and saves the end that it has noted, within this time.</summary>
+    static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(1);
+
+    /// <returns>Null if there is nothing to report yet, or another problem covers the guest.</returns>
+    public static WarningReply? Of(RestartDecision decision, RestartSite site)
+    {
+        var (guest, standing) = (decision.Guest, decision.Standing);
+        var (opening, word) = ($"guest '{guest.Name}' {standing.What}", Shell.Word(guest.Name));
+        var warning = new WarningReply(guest.IsMarked ? WarningReply.Bad : WarningReply.Care, "")
+        {
+            Code = ProblemCode.GuestInterrupted, Guest = guest.Name,
+        };
+        if (standing.State == Standing.Stopping)
+        {
+            return guest.DownFor < GuestShutdown.Limit ? null : warning with
+            {
+                Level = WarningReply.Care, Code = ProblemCode.Guest,
+                Text = $"{opening}. Cut its power with 'spm guest stop {word} --force', or cancel the stop with "
+                    + $"'spm guest start {word}' there",
+            };
+        }
+        if (decision.Why is { } why)
+        {
+            return warning with { Text = $"{opening}, and is not restarted now: {why.TrimEnd('.')}" };
+        }
+        // The problem of a lost host or a stopped node already names the disks of its unmarked guests.
+        if (!guest.IsMarked && guest.IsOpen && (guest.Writers ?? [guest.Host]).Contains(guest.Host))
+        {
+            return null;
+        }
+        if (standing.QuietHost is { } quiet)
+        {
+            return OfQuietHost(warning with { Text = opening }, quiet, site);
+        }
+        if (guest is { IsMarked: true, IsOpen: true } && guest.DownFor < AnswerTime)
+        {
+            return null;
+        }
+        return warning with { Text = $"{opening}. {Remedy(guest)}" };
+    }
+
+    static string Remedy(WantedGuest guest)
+    {
+        var word = Shell.Word(guest.Name);
+        var start = guest.Outside is { } drive
+            ? $"Its newest data is not in the pool, but in {drive}. {Definitions.OutsideData.Advice(guest.Name, guest.Host)}"
+            : $"Start it with 'spm guest start {word}'";
+        return $"{start}. If it should stay off, run 'spm guest stop {word}'";
+    }
+
+    static WarningReply OfQuietHost(WarningReply warning, HostStanding quiet, RestartSite site)
+    {
+        if (!quiet.ShowsLife)
+        {
+            return warning with { Text = $"{warning.Text}, and that machine does not answer. {HeldDisks.Advice(quiet.Name)}" };
+        }
+        var remedy = site.AreFiles
+            ? $"start it on another host with 'spm guest start {Shell.Word(warning.Guest!)}'"
+            : $"'spm host fence {Shell.Word(quiet.Name)}' resets that host, and its marked guests restart";
+        return warning with
+        {
+            Level = WarningReply.Care, Code = ProblemCode.HostLost,
+            Text = $"{warning.Text}. It is not restarted, because that host is still on. If the guest does not run there, {remedy}",
+        };
+    }
+}

@@ -1,0 +1,78 @@
+using System.CommandLine;
+using System.Globalization;
+
+namespace OvirtSpm.SpmNode.GuestCommands;
+
+/// <summary><c>spm guest stop</c> and <c>set</c>.</summary>
+static class GuestControlVerbs
+{
+    public static Command Stop()
+    {
+        var force = new Option<bool>("--force") { Description = "cut the guest's power, instead of pressing its power button" };
+        var command = DefinitionVerbs.Verb(
+            "stop", "Shut a registered guest down, on whichever host it runs. It stays off until it is started again.",
+            (node, guest, parsed) => node.StopGuestAsync(guest, new(parsed.GetValue(force))), _ => "is stopped");
+        command.Options.Insert(0, force);
+        return command;
+    }
+
+    public static Command Set()
+    {
+        var restart = Switch("--restart", "on: the SPM keeps the guest running; off: it does not");
+        var autostart = Switch("--autostart", "on: the guest starts at the boot of its host; off: it does not");
+        var order = new Option<string>("--order")
+        {
+            Description = $"0 to {GuestSettingsRequest.HighestOrder}, or none: the pool starts the lower orders first",
+        };
+        var hosts = new Option<string[]>("--hosts")
+        {
+            Description = "the hosts on which the pool may start the guest, separated by commas, or all",
+        };
+        var command = DefinitionVerbs.Verb("set", "Change when and where the pool starts a registered guest.", SetAsync, Describe);
+        foreach (var option in new Option[] { hosts, order, autostart, restart })
+        {
+            command.Options.Insert(0, option);
+        }
+        return command;
+
+        Task<DefinitionReply> SetAsync(NodeClient node, string guest, ParseResult parsed)
+        {
+            var removesOrder = parsed.GetValue(order)?.Trim() == "none";
+            return node.SetGuestAsync(guest, new(
+                IsOn(parsed.GetValue(restart)), IsOn(parsed.GetValue(autostart)), removesOrder ? null : OrderOf(parsed.GetValue(order)),
+                HostsOf(parsed.GetValue(hosts) ?? []), removesOrder));
+        }
+    }
+
+    static Option<string> Switch(string name, string description) =>
+        new Option<string>(name) { Description = description }.AcceptOnlyFromAmong("on", "off");
+
+    static bool? IsOn(string? word) => word is null ? null : word == "on";
+
+    static int? OrderOf(string? text)
+    {
+        if (text is null)
+        {
+            return null;
+        }
+        return int.TryParse(text, CultureInfo.InvariantCulture, out var order) ? order
+            : throw Refusal.Invalid($"'{text}' is not an order. Give a number from 0 to {GuestSettingsRequest.HighestOrder}, or none.");
+    }
+
+    static string[]? HostsOf(string[] lists)
+    {
+        var names = string.Join(',', lists).Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return names switch
+        {
+            ["all"] => [],
+            [] => lists is [] ? null : throw Refusal.Invalid("--hosts names no host. Give their names, or all."),
+            _ => names,
+        };
+    }
+
+    static string Describe(DefinitionReply guest) =>
+        $"has restart {Word(guest.Restart)}, autostart {Word(guest.Autostart)}, order {(guest.Order is { } order ? $"{order}" : "none")} "
+        + $"and hosts {string.Join(',', guest.Hosts ?? ["all"])}";
+
+    static string Word(bool? isOn) => isOn == true ? "on" : "off";
+}
