@@ -35,12 +35,12 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet test -c Release
-      # Every suite on Debian 12, and `guests` also with the QEMU 10 of Debian 13. The soak runs at night, and when started by hand.
+      # Every suite on Debian 12, and some tests also with the QEMU and libvirt of Debian 13. The soak runs at night and by hand.
       - id: plan
         run: |
           {
             ./spm test --all --list | grep -vx default | sed 's/^/12 /'
-            echo 13 guests
+            printf '13 %s\n' guests EndReasonTests
             if [[ $GITHUB_EVENT_NAME == schedule || $GITHUB_EVENT_NAME == workflow_dispatch ]]; then
               grep -v '^#' tests/soak.tsv | cut -f 1 | sort -u | sed 's/^/12 soak --part /'
             fi

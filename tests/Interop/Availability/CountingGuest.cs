@@ -11,7 +11,13 @@ sealed class CountingGuest(Rack rack, string name)
     const string BootCode = "31c08ed88ec08ed0bc0070fb" // Sets up the segments and the stack.
         + "b80102bb0080b90200ba8000cd137212" // Reads sector 1.
         + "66ff060080b80103cd137206" // Increments it, and writes it.
-        + "b02ebaf803eef4f4f4f4ebd8"; // Prints, waits for four ticks, and repeats.
+        + "b02ebaf803eef4f4f4f4"; // Prints, and waits for four ticks.
+
+    const string Repeat = "ebd8";
+
+    const string RepeatUntilButton = "ba0206b80001ef" // Enables the ACPI power button.
+        + "ba0006edf6c40174ca" // Repeats unless it was pressed.
+        + "ba0406b80020eff4"; // Powers off.
 
     public string Name => name;
 
@@ -24,10 +30,11 @@ sealed class CountingGuest(Rack rack, string name)
     /// <summary>Defines the guest on the first host.</summary>
     /// <param name="loader">The firmware of a guest with an NVRAM and a TPM; null for a guest with neither.</param>
     /// <param name="then">The next commands; by default, the guest is registered and started.</param>
-    public static async Task<CountingGuest> CreateAsync(Rack rack, string name = "vm", string? loader = null, string? then = null)
+    public static async Task<CountingGuest> CreateAsync(
+        Rack rack, string name = "vm", string? loader = null, string? then = null, bool obeysButton = false)
     {
         var (guest, disk) = (new CountingGuest(rack, name), new byte[8 << 20]);
-        Convert.FromHexString(BootCode).CopyTo(disk, 0);
+        Convert.FromHexString(BootCode + (obeysButton ? RepeatUntilButton : Repeat)).CopyTo(disk, 0);
         (disk[510], disk[511]) = (0x55, 0xAA);
         await File.WriteAllBytesAsync($"{rack.Folder}/boot.raw", disk);
         await rack.A.DoAsync($"""

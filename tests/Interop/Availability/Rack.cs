@@ -23,8 +23,10 @@ sealed class Rack : IAsyncDisposable
     /// <param name="next">The kind of a second domain.</param>
     /// <param name="restarts">The hosts receive restarted guests.</param>
     /// <param name="kind">The kind of the first domain.</param>
+    /// <param name="systemd">systemd runs the node, libvirtd and libvirt-guests.</param>
     public static async Task<Rack> StartAsync(
-        string? agent, string options = ShortTimeouts, string? next = null, bool restarts = false, string kind = "block")
+        string? agent, string options = ShortTimeouts, string? next = null, bool restarts = false, string kind = "block",
+        bool systemd = false)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "simulated machines need root, for namespaces of their own");
         foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm", "chattr" })
@@ -35,6 +37,7 @@ sealed class Rack : IAsyncDisposable
         try
         {
             rack.SetFlag("restarts", restarts);
+            rack.SetFlag("systemd", systemd);
             await rack.BootAsync(agent, options.Split(' ', StringSplitOptions.RemoveEmptyEntries), kind, next);
             return rack;
         }

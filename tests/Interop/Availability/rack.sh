@@ -90,11 +90,37 @@ boot() {
     [[ ! -e $RACK/nfs ]] ||
         mount -i -t nfs4 -o "vers=4.2,hard,addr=192.0.2.100,clientaddr=192.0.2.$(number "$1")" 192.0.2.100:/ "$RACK/main"
     [[ ! -e $RACK/next || -e /etc/spm/domains ]] || spm domain attach next --domain "$RACK/next" --yes
+    [[ ! -e $RACK/systemd ]] || boot_systemd "$1"
     nodes
     libvirtd --listen >>/var/log/libvirtd.log 2>&1 &
     await virsh list
     [[ ! -e $RACK/cluster ]] || { corosync; pacemakerd >/dev/null 2>&1 & }
     touch /run/booted; sleep infinity & wait
+}
+
+# systemd gets a control group of its own, and only these units. Its power-off is the rack's, so it unmounts nothing.
+boot_systemd() {
+    local units=/run/units target group=/sys/fs/cgroup/${RACK##*/}-$1 guests=/usr/lib/libvirt/libvirt-guests.sh
+    mkdir -p $units "$RACK/cgroup"
+    unit() { printf '%s\n' '[Unit]' "${@:2}" >"$units/$1"; }
+    for target in sysinit basic shutdown; do unit $target.target DefaultDependencies=no; done
+    unit default.target Wants=booted.service
+    unit poweroff.target DefaultDependencies=no 'Requires=shutdown.target off.service'
+    unit off.service DefaultDependencies=no After=shutdown.target '[Service]' "ExecStart=$self power $1 off"
+    unit booted.service 'Wants=spm-node.service libvirtd.service libvirt-guests.service' After=libvirt-guests.service \
+        '[Service]' 'ExecStart=/bin/touch /run/booted'
+    unit libvirtd.service '[Service]' Type=notify KillMode=process 'ExecStart=/usr/sbin/libvirtd --listen'
+    unit libvirt-guests.service After=libvirtd.service '[Service]' Type=oneshot RemainAfterExit=yes TimeoutStopSec=0 \
+        "EnvironmentFile=-$RACK/libvirt-guests" "ExecStart=$guests start" "ExecStop=$guests stop"
+    sed '/^# What the sandbox allows/,$d; /^OOMScore/d; s,^ExecStart=.*,ExecStart=/usr/local/bin/spm node,' \
+        "${self%/tests/*}/packaging/spm-node.service" >$units/spm-node.service
+    echo StandardOutput=append:/var/log/node.log >>$units/spm-node.service
+    printf '%s\n' '[Manager]' "DefaultEnvironment=$(env | grep -E '^(SPM|RACK|LIBVIRT_)' | xargs)" DefaultTimeoutStartSec=5min \
+        DefaultStandardOutput=append:/var/log/boot.log >/etc/systemd/system.conf
+    rm -f /etc/default/libvirt-guests /etc/hostname
+    mount -t cgroup2 none /sys/fs/cgroup; mkdir -p "$group"; echo 0 >"$group/cgroup.procs"; umount /sys/fs/cgroup
+    exec unshare --cgroup env container=rack SYSTEMD_UNIT_PATH=$units SYSTEMD_GENERATOR_PATH=/run/none bash -c \
+        'mount -t cgroup2 none /sys/fs/cgroup; exec /lib/systemd/systemd --log-target=null'
 }
 
 nodes() {
@@ -153,6 +179,11 @@ create() {
 }
 
 # A node that was powered off leaves the directory of its disks' paths immutable.
-remove() { find "$RACK" -type d -name disks -exec chattr -i {} + 2>/dev/null || true; rm -rf "$RACK"; }
+remove() {
+    find "$RACK" -type d -name disks -exec chattr -i {} + 2>/dev/null || true
+    [[ ! -e $RACK/systemd ]] ||
+        unshare -m sh -c 'mount -t cgroup2 none "$RACK/cgroup" && find "$RACK/cgroup/${RACK##*/}"-host? -type d -delete' || true
+    rm -rf "$RACK"
+}
 
 "$@"
