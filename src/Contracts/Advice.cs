@@ -44,4 +44,8 @@ static class Advice
     public static string EnableAutostart(string guest) => $"'virsh autostart {Shell.Word(guest)}'";
 
     public static string SetGenerationId(string guest, Guid uuid) => $"'virt-xml {Shell.Word(guest)} --edit --metadata genid={uuid}'";
+
+    public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host) =>
+        $"the pool may run guest '{guest}' only on {string.Join(", ", allowed)}. If '{host}' has the same devices and directories, allow "
+        + $"it with 'spm guest set {Shell.Word(guest)} --hosts {Shell.Word(string.Join(',', allowed.Append(host)))}'";
 }

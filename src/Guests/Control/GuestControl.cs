@@ -6,7 +6,7 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Serves <c>spm guest start</c>, <c>stop</c> and <c>set</c>, or passes them to the domain that has the guest's record.</summary>
 sealed class GuestControl(
     LiveHost host, DefinitionStore store, GuestLocator locator, GuestDoubles doubles, GuestStarts starts, GuestShutdown shutdown,
-    GuestSettings settings) : IGuestCommands
+    GuestSettings settings, LocalDefinitions local, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
         ServeAsync(guest, own => StartAsync(own, request), node => node.StartGuestAsync(guest, request));
@@ -47,12 +47,18 @@ sealed class GuestControl(
         {
             throw Refusal.Conflict($"guest '{guest.Name}' was not started, because it has been stopped in the meantime.");
         }
-        if (request.Force && guest.Valid.Outside is not null)
+        var (self, notes) = (host.Membership.Identity.Name, new GuestNotes());
+        if (AllowedHosts.WhyNot(guest, self) is { } why && !folder.HasProcess(guest.Name))
         {
+            notes.Warnings.Add(request.OnlyIfWanted ? throw Refusal.Conflict($"{why}.") : why);
+        }
+        if (request.Force && guest.Valid.Outside is not null && !folder.HasProcess(guest.Name))
+        {
+            await local.DefineAsync(guest, notes, keepsEdits: false, dropsOverlays: true);
             guest = await store.ChangeAsync(guest, now => now.Valid with { Outside = null });
         }
-        OutsideData.RefuseElsewhere(guest, host.Membership.Identity.Name);
-        var started = await starts.StartAsync($"{guest.Uuid}", isRestart: false);
+        OutsideData.RefuseElsewhere(guest, self);
+        var started = notes.AddTo(await starts.StartAsync($"{guest.Uuid}", isRestart: false));
         try
         {
             // A guest that was running already has begun no run, so its pending stop is still in the record.

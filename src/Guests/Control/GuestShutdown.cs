@@ -73,6 +73,11 @@ sealed class GuestShutdown(
             {
                 // The guest has just powered itself off.
             }
+            catch (Refusal failed) when (!request.Force)
+            {
+                throw Refusal.Conflict($"guest '{guest.Name}' cannot shut down, and may be paused: {failed.Message.TrimEnd('.')}. It stays "
+                    + $"off once it has stopped. To cut its power, run 'spm guest stop {guest.Word} --force'.");
+            }
         }
         return new(folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null);
     }

@@ -14,6 +14,10 @@ static class AllowedHosts
         return record.Host is { } own && PortabilityCheck.UsesHost(definition) ? [own] : null;
     }
 
+    /// <returns>Null if the host is allowed.</returns>
+    public static string? WhyNot(RegisteredGuest guest, string host) =>
+        Of(guest.Valid, guest.Definition) is { } hosts && !hosts.Contains(host) ? Advice.AllowHost(guest.Name, hosts, host) : null;
+
     public static IEnumerable<string> NotesOnMarking(RegisteredGuest guest)
     {
         if (guest.Valid.Hosts is null && Of(guest.Valid, guest.Definition) is [var own])

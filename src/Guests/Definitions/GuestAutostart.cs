@@ -19,7 +19,7 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
         }
         // Only a user can start a guest whose flag is so new that the node has yet to see it.
         var isChecked = host.Membership.Version.HasRisen ? !folder.HasAutostart(guest.Name) || HadFlag(guest) : RestartMark.IsIn(record);
-        if (isChecked && WhyNotAtBoot(record) is { } why)
+        if (isChecked && WhyNotAtBoot(guest, record) is { } why)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is not started at this host's boot, because {why}. To start it here, run "
                 + $"'spm guest start {guest.Word}'.");
@@ -61,7 +61,7 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
         }
     }
 
-    string? WhyNotAtBoot(GuestRecord record)
+    string? WhyNotAtBoot(RegisteredGuest guest, GuestRecord record)
     {
         if (record.Host is { } last && last != Self)
         {
@@ -70,6 +70,11 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
         if (record.IsStopWanted)
         {
             return "it was stopped with 'spm guest stop'";
+        }
+        // The flag is still set if the host was down when autostart was switched off.
+        if (!record.StartsAtBoot && !record.IsWanted() && HadFlag(guest) && folder.HasAutostart(guest.Name))
+        {
+            return "its autostart was switched off";
         }
         var isExhausted = record.NeedsAttempt() && RestartMark.IsIn(record) && RestartAttempt.AreExhausted(record.Restarts);
         return isExhausted ? $"it has used up its {RestartAttempt.Limit} restarts" : null;

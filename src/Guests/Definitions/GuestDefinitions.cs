@@ -47,8 +47,8 @@ sealed class GuestDefinitions : IGuestDefinitions
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, folder);
         var starts = new GuestStarts(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
-        Control = new(
-            host, store, locator, doubles, starts, new(host, store, sources, silence, restarts, folder), new(host, store, folder));
+        var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
+        Control = new(host, store, locator, doubles, starts, shutdown, new(host, store, folder), local, folder);
     }
 
     DefinitionSteps Steps => new(StepAsync);
@@ -280,7 +280,9 @@ sealed class GuestDefinitions : IGuestDefinitions
                 await runs.TendAsync(guest);
                 return new();
             case DefinitionAction.Define:
-                if (await local.DefineAsync(guest, notes))
+                // H32: a run on another host has outdated an external snapshot on this one.
+                var hasLeft = guest.Valid is { Outside: null, Host: { } last } && last != host.Membership.Identity.Name;
+                if (await local.DefineAsync(guest, notes, dropsOverlays: hasLeft))
                 {
                     notes.Warnings.Add(DefinitionUpkeep.EditAdvice(guest));
                 }

@@ -141,7 +141,8 @@ sealed class GuestRuns(
     {
         using var held = await disks.List.LockAsync(guest.Uuid);
         var (domain, run) = (guest.Definition, guest.Valid.Run);
-        if (!folder.HasLibvirt || folder.HasNamesake(domain) || folder.FindNvramSharer(domain) is not null)
+        if (!folder.HasLibvirt || folder.HasNamesake(domain) || folder.FindNvramSharer(domain) is not null
+            || AllowedHosts.WhyNot(guest, Self) is not null)
         {
             return guest;
         }

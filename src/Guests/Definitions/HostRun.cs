@@ -13,8 +13,8 @@ sealed record ExchangedPart(string? Checksum, FirmwareOrigin Origin);
 sealed record FormerRun(
     Guid Id, string? Host, IReadOnlyList<Guid>? Disks, string? Down = null, bool IsStopWanted = false, bool IsClosed = false)
 {
-    public static FormerRun? Of(GuestRecord record) => record.IsWanted() || record.IsStopWanted
-        ? new(record.Run, record.Host, record.RunDisks, record.Down, record.IsStopWanted, !record.IsRunning) : null;
+    public static FormerRun Of(GuestRecord record) =>
+        new(record.Run, record.Host, record.RunDisks, record.Down, record.IsStopWanted, !record.IsRunning);
 
     /// <summary>A stop that was ordered during the start stays.</summary>
     public GuestRecord Restore(GuestRecord record) => record with

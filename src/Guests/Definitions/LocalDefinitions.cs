@@ -51,8 +51,9 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     public async Task<DomainXml?> EditedAsync(RegisteredGuest guest) => await EditedAsync(guest, await FindAsync(guest));
 
     /// <summary>Brings libvirt's definition up to date. Unsaved edits of the current revision stay, as for <c>virsh start</c>.</summary>
+    /// <param name="dropsOverlays">Also replaces a definition with an external snapshot, whose file stays.</param>
     /// <returns>Whether there are such edits.</returns>
-    public async Task<bool> DefineAsync(RegisteredGuest guest, GuestNotes notes, bool keepsEdits = true)
+    public async Task<bool> DefineAsync(RegisteredGuest guest, GuestNotes notes, bool keepsEdits = true, bool dropsOverlays = false)
     {
         RequireLibvirt();
         var local = await FindAsync(guest);
@@ -60,8 +61,9 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         {
             throw Refusal.Conflict($"{clash}.");
         }
-        var edited = keepsEdits ? await EditedAsync(guest, local) : null;
-        if (edited is null && local?.Disks.FirstOrDefault(IsCovered) is { } covered)
+        var covered = local?.Disks.FirstOrDefault(IsCovered);
+        var edited = keepsEdits && !(dropsOverlays && covered is not null) ? await EditedAsync(guest, local) : null;
+        if (edited is null && covered is not null && !dropsOverlays)
         {
             throw Refusal.Conflict($"{covered.Target} of domain '{guest.Name}' has an external snapshot on this host, which the pool's "
                 + $"definition would drop. Run 'spm guest unregister {guest.Word}', start the guest, and merge the snapshot.");

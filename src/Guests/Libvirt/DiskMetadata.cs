@@ -68,7 +68,7 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
     IEnumerable<PoolDisk> Unrecorded(DomainXml domain, string? attached)
     {
         var found = poolDisks.Of(domain);
-        return found.Where(disk => !poolDisks.IsLinked(disk) && DriveEntry.AppliesTo(disk.Xml))
+        return found.Where(disk => disk.Above == 0 && !poolDisks.IsLinked(disk) && DriveEntry.AppliesTo(disk.Xml))
             .Where(disk => disk.Xml.Target == attached || DriveEntry.DiskOf(disk.Xml) is null && !poolDisks.IsManagedByHand(domain, found));
     }
 

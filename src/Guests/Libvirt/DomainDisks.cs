@@ -24,7 +24,7 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
            let names = disk.Layers.Select(NameOf).ToList()
            let above = names.FindIndex(name => name is not null)
            // An overlay on a volume that was activated by hand is the administrator's own arrangement.
-           where above == 0 || above > 0 && links.Contains(disk.Layers[above].Path)
+           where above == 0 || above > 0 && (links.Contains(disk.Layers[above].Path) || DriveEntry.IsCovered(disk))
            select new PoolDisk(disk, above, names[above..]),
     ];
 

@@ -33,6 +33,10 @@ static class DriveEntry
         return Guid.TryParse((string?)entry.Attribute("disk"), out var id) ? id : null;
     }
 
+    /// <summary>Whether an external snapshot covers the source that was recorded.</summary>
+    public static bool IsCovered(DomainDisk disk) =>
+        disk.Layers.Skip(1).Any(layer => layer.Path == (string?)MetadataOf(disk, NameOf(disk))?.Attribute("path"));
+
     /// <summary>False for a run that began before the registration, because its record may name another disk than the entry.</summary>
     public static bool IsOfRegisteredGuest(DomainDisk disk) =>
         HasRevision(disk) && MetadataOf(disk, NameOf(disk))?.Attribute("registered") is not null;
@@ -55,7 +59,7 @@ static class DriveEntry
     {
         var names = domain.Root.Elements("metadata").Elements().Select(entry => entry.Name);
         var entries = names.Where(name => name.NamespaceName.StartsWith(NamespacePrefix, StringComparison.Ordinal));
-        return entries.Except(domain.Disks.Where(disk => DiskOf(disk) is not null).Select(NameOf));
+        return entries.Except(domain.Disks.Where(disk => DiskOf(disk) is not null || IsCovered(disk)).Select(NameOf));
     }
 
     /// <summary>Replaces a drive in XML that is about to be defined, and records its disk if the new source needs that.</summary>

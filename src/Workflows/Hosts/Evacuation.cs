@@ -170,6 +170,10 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         {
             await TryAsync(guest, "migrated", async () =>
             {
+                if (registered.Find(one => one.Guest.Name == guest).Guest?.Hosts is { } allowed && !allowed.Contains(target))
+                {
+                    throw Refusal.Conflict($"{Advice.AllowHost(guest, allowed, target)}.");
+                }
                 await from.MigrateAsync(guest, to, movesDefinition: persistent.Contains(guest));
                 if (autostart.Contains(guest))
                 {
