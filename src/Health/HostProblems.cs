@@ -18,6 +18,7 @@ static class HostProblems
             var problem = pool.ConditionOf(host) switch
             {
                 HostCondition.Lost => Lost(pool, host),
+                HostCondition.Stopped or HostCondition.Restarting when IsOffNetwork(pool, host) => Lost(pool, host),
                 HostCondition.Stopped => Stopped(pool, host),
                 HostCondition.Restarting => Restarting(pool, host),
                 HostCondition.Silent when host != failedSpm => Silent(pool, host),
@@ -41,10 +42,15 @@ static class HostProblems
             $"'{name}' does not hold its host id, so it cannot start guests. Check its paths to the storage, and its log",
             "journalctl -u spm-node") { Hosts = [name] };
 
+    /// <summary>The SPM probes the hosts whose node was stopped with disks in use.</summary>
+    static bool IsOffNetwork(PoolState pool, HostReply host) => pool.Reports.SelectMany(report => report.Warnings)
+        .Any(warning => warning.Code == ProblemCode.HostLostWithDisks && warning.HostId == host.HostId);
+
     static ProblemReply Lost(PoolState pool, HostReply host)
     {
         var (title, word) = ($"'{host.Name}' is lost", Shell.Word(host.Name));
-        var opening = $"{title}: it no longer renews its host id";
+        var sign = host.State == "free" ? "its node was stopped, and it no longer answers" : "it no longer renews its host id";
+        var opening = $"{title}: {sign}";
         if (pool.Disks?.ActiveOn(host.HostId) is not [_, ..] disks)
         {
             return new(ProblemCode.HostLost, Severity.Warning, title,

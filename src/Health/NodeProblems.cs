@@ -28,6 +28,7 @@ static class NodeProblems
         [ProblemCode.Election] = ("the SPM role cannot move as it should", "spm host list"),
         [ProblemCode.InterimSpm] = ("the SPM is only an interim one", "spm host list"),
         [ProblemCode.FencingFailed] = ("a host could not be fenced", "spm events --kind fence-failed"),
+        [ProblemCode.FenceUnready] = ("a fence level would not work", "spm doctor"),
         [ProblemCode.Unreachable] = ("hosts cannot reach each other", "spm host list"),
         [ProblemCode.Watchdog] = ("a host is not guarded by a watchdog", "spm doctor"),
         [ProblemCode.LateWrite] = ("a former SPM has written late", "spm events --kind stale-write"),
@@ -51,7 +52,7 @@ static class NodeProblems
     /// <summary>Another problem states the same cause.</summary>
     static bool IsCovered(WarningReply warning, HostReport report, PoolState pool)
     {
-        if (warning.Code == ProblemCode.NoSpm)
+        if (warning.Code is ProblemCode.NoSpm or ProblemCode.HostLostWithDisks)
         {
             return true;
         }

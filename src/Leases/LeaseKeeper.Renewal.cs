@@ -16,7 +16,7 @@ public sealed partial class LeaseKeeper
         private TimeSpan hostsReadAt = keeper.issuedAt;
 
         private TimeSpan Due => failedAt + LeaseTiming.RenewalPause
-            ?? keeper.issuedAt + (keeper.isHurried() ? TimeSpan.FromSeconds(1) : keeper.timing.RenewalInterval + LeaseTiming.RenewalPause);
+            ?? keeper.issuedAt + (keeper.IsHurried ? TimeSpan.FromSeconds(1) : keeper.timing.RenewalInterval + LeaseTiming.RenewalPause);
 
         public async Task<LeaseLost> RunAsync(CancellationToken stop)
         {
@@ -75,7 +75,7 @@ public sealed partial class LeaseKeeper
 
         private async ValueTask<(LeaseLost? Lost, string? Failure)> RenewAsync()
         {
-            var ownSectorSuffices = keeper.isHurried() && keeper.clock.Now - hostsReadAt < keeper.timing.RenewalInterval;
+            var ownSectorSuffices = keeper.IsHurried && keeper.clock.Now - hostsReadAt < keeper.timing.RenewalInterval;
             var (lost, failure) = ownSectorSuffices ? await CheckOwnSectorAsync() : await ReadHostsAsync();
             if (lost is not null || failure is not null)
             {

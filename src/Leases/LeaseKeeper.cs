@@ -29,6 +29,7 @@ public sealed partial class LeaseKeeper
     private ulong generation;
     private int running;
     private volatile Func<bool> isHurried = () => false;
+    private volatile bool beats;
     private CancellationTokenSource hurried = new();
     private TimeSpan steadySince;
 
@@ -88,6 +89,11 @@ public sealed partial class LeaseKeeper
 
     /// <summary>R36: each generation has <see cref="LeaderRecord.IsMarked"/> from the first write of its join.</summary>
     public bool MarksHostId { get; init; }
+
+    /// <summary>R58: the host id is renewed every second, for as long as this process holds it.</summary>
+    public bool Beats => beats;
+
+    private bool IsHurried => beats || isHurried();
 
     internal Func<int, ulong, TimeSpan?> WatchdogTimeoutOf => watchdogTimeoutOf;
 
@@ -250,6 +256,24 @@ public sealed partial class LeaseKeeper
         Interlocked.Exchange(ref hurried, new()).Cancel();
     }
 
+    /// <inheritdoc cref="Beats"/>
+    public void BeginToBeat()
+    {
+        beats = true;
+        Interlocked.Exchange(ref hurried, new()).Cancel();
+    }
+
+    /// <summary>R62: waits briefly until the timestamp is recent, so that the next process has all of the time that R33 allows.</summary>
+    public async Task RenewSoonAsync()
+    {
+        RenewEverySecond(() => true);
+        var (step, recent) = (TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(2));
+        for (var end = clock.Now + recent; clock.Now < end && !Deadline.Holds(timing.Expiry - recent);)
+        {
+            await clock.WaitAsync(step, CancellationToken.None);
+        }
+    }
+
     /// <summary>
     /// Releases the host id, so that other hosts need not wait for it to expire. <see cref="RunAsync"/> must have returned, and all users
     /// of the host id must have stopped.
@@ -306,6 +330,30 @@ public sealed partial class LeaseKeeper
     /// <returns>Another host id's sector; null if it cannot be read.</returns>
     public async ValueTask<LeaderRecord?> PeekAsync(int id) =>
         id >= 1 && id <= geometry.MaxHosts && await ReadHostAsync(id) is (RecordError.None, { } record, _) ? record : null;
+
+    /// <summary>Reads the sectors of several host ids in one request.</summary>
+    /// <returns>Those that could be read.</returns>
+    public async ValueTask<Dictionary<int, LeaderRecord>> PeekAsync(IReadOnlyCollection<int> ids)
+    {
+        var first = geometry.HostIdOffset(ids.Min());
+        var sectors = new byte[geometry.HostIdOffset(ids.Max()) - first + geometry.SectorSize];
+        Dictionary<int, LeaderRecord> found = [];
+        if (await io.ReadAsync(first, sectors, timing.IoTimeout) is not null)
+        {
+            return found;
+        }
+
+        foreach (var id in ids)
+        {
+            var sector = sectors.AsSpan((int)(geometry.HostIdOffset(id) - first), geometry.SectorSize);
+            if (HostIdSector.Check(sector, geometry, lockspace, id, out var record) == RecordError.None)
+            {
+                found[id] = record!;
+            }
+        }
+
+        return found;
+    }
 
     /// <summary>Reads and validates one host id's sector.</summary>
     internal async ValueTask<(RecordError Error, LeaderRecord? Record, string? IoError)> ReadHostAsync(int id)

@@ -76,6 +76,9 @@ public sealed record LeaseTiming
     /// <summary>R30: 3 T + 0.5 s, within which a live clone has renewed, even if the renewal took T.</summary>
     public static TimeSpan CloneWatchTime(TimeSpan ioTimeout) => (3 * ioTimeout) + RenewalPause;
 
+    /// <summary>R58: T + 1.5 s, within which a host that beats has renewed, even if the renewal took T.</summary>
+    public static TimeSpan BeatWatchTime(TimeSpan ioTimeout) => ioTimeout + TimeSpan.FromSeconds(1) + RenewalPause;
+
     /// <summary>R33: for how long after the timestamp of a renewal no rival can have taken that host id.</summary>
     /// <remarks>
     /// A clone waits for <see cref="CloneWatchTime"/>. Any other rival waits 8 T + W, but perhaps from the renewal before: the one on

@@ -19,6 +19,7 @@ using OvirtSpm.Node.Startup;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
+using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Tests;
@@ -124,6 +125,18 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         exports.Clear();
         onKill.ForEach(act => act());
         onKill.Clear();
+    }
+
+    /// <summary>The node dies, but with its host id released, as after SIGTERM.</summary>
+    public void StopNodeCleanly()
+    {
+        var area = running!.Value.Node.ControlArea;
+        StopNode();
+        var (ids, sector) = (PoolDomain.OpenAsync(world.Lun).Result.Ids, new byte[area.SectorSize]);
+        ids.ReadAsync((id - 1) * sector.Length, sector).AsTask().Wait();
+        Leases.OnDisk.LeaderRecord.TryParse(Leases.OnDisk.LeaderKind.HostId, sector, out var held);
+        (held! with { Timestamp = 0 }).Format(sector);
+        ids.WriteAsync((id - 1) * sector.Length, sector).AsTask().Wait();
     }
 
     public void PowerOff()
@@ -304,14 +317,18 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             domain, maps, active, this, volume => growth.ForHeldWrites(volume, _ => { }), directory, TimeSpan.FromSeconds(20), clock,
             new ExportMetrics(meter), log);
         var fences = new FenceRequests(domain, membership, leader.Route, (url, request) => PeerAt(url).AskAsync(request), clock, log);
+        var off = world.Power is { IsWatched: true } power ? new OffWatch(domain, membership, power, leader.Route, clock, log) : null;
         var volumes = new VolumeGroupHost(
             domain, membership, maps, new VolumeActivator(domain, membership, maps, active, exporter, clock, log), guests, growth,
             new MarkingImager(lun), clock, world.Choice, new PoolCounters(), log)
         {
-            AskHost = (url, request) => PeerAt(url).AskAsync(request), Power = world.Power,
-            Claims = world.Power is null ? DiskClaims.WithoutFencing : new(fences.TryAsync) { CanFence = CanFence },
+            AskHost = (url, request) => PeerAt(url).AskAsync(request), Power = world.Power, OffWatch = off,
+            Claims = world.Power is null ? DiskClaims.WithoutFencing
+                : new(fences.TryAsync) { CanFence = CanFence, IsOff = other => off?.IsOff(other) == true },
         };
-        return new HostNode(membership, leader, volumes, guests, clock, log) { History = world.Events };
+        var node = new HostNode(membership, leader, volumes, guests, clock, log) { History = world.Events };
+        _ = off?.RunAsync(node.Loops, CancellationToken.None);
+        return node;
     }
 
     Monitor.Guests.ILibvirt LibvirtOf(TimeProvider clock) => FollowsLibvirt ? new LibvirtMonitors(this, clock) : new SilentLibvirt();

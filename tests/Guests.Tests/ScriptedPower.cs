@@ -1,5 +1,5 @@
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.Guests.Tests;
 
@@ -10,6 +10,9 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
     public List<string> Fenced { get; } = [];
 
     public bool IsReachable { get; set; } = true;
+
+    /// <summary>R59: the nodes watch each other's power. It takes effect when a node starts.</summary>
+    public bool IsWatched { get; set; }
 
     /// <summary>The hosts for which no host has a fence agent.</summary>
     public List<string> Uncovered { get; } = [];
@@ -23,7 +26,11 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
         _ => HostSign.Answers,
     });
 
-    public Task<HostSwitch> ReachAsync(HostRecord host)
+    public bool IsConfigured => true;
+
+    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) => [new Level(this, Find(host))];
+
+    public Task<HostSwitch> ReachAsync(HostRecord host, IReadOnlyCollection<int> wrongLevels)
     {
         if (!IsReachable)
         {
@@ -40,4 +47,16 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
     }
 
     GuestHost Find(HostRecord record) => world.Hosts.Single(host => host.Name == record.Name);
+
+    sealed class Level(ScriptedPower power, GuestHost host) : IPowerLevel
+    {
+        public int Number => 1;
+
+        public string ReadSettings() => host.Name;
+
+        public Task<bool> ReportsPowerAsync() => Task.FromResult(true);
+
+        public Task<PowerState> ReadStateAsync() => power.IsReachable
+            ? Task.FromResult(host.HasPower ? PowerState.On : PowerState.Off) : throw Refusal.Conflict("the controller does not answer.");
+    }
 }

@@ -32,7 +32,7 @@ public partial class SafetyRulesTests
         var (page, tests) = (Text, Sources("tests").Select(File.ReadAllText).ToList());
         var missing = NamedTest().Matches(page)
             .Where(named => !tests.Exists(text => text.Contains($"class {named.Groups[1]}") && text.Contains($" {named.Groups[2]}(")))
-            .Concat(NamedMutant().Matches(page).Where(named => !tests.Exists(text => text.Contains($"new(\"{named.Groups[1]}\", \""))))
+            .Concat(NamedMutant().Matches(page).Where(named => !tests.Exists(text => text.Contains($"(\"{named.Groups[1]}\", \""))))
             .Select(named => named.Value).ToList();
         Assert.NotEmpty(NamedTest().Matches(page));
         Assert.NotEmpty(NamedMutant().Matches(page));

@@ -16,7 +16,6 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
     static readonly TimeSpan LongAttempt = TimeSpan.FromSeconds(30);
 
     static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
-    static readonly CancellationTokenSource signaled = new();
 
     /// <summary>Set inside an attempt: only the outermost operation is repeated.</summary>
     static readonly AsyncLocal<bool> isNested = new();
@@ -30,9 +29,6 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
 
     /// <summary>False if running the operation twice would do harm. It then waits only when an interim SPM has refused it.</summary>
     public bool IsIdempotent { get; init; } = true;
-
-    /// <summary>Stops all waits of this process, including those of commands that pass no cancellation token.</summary>
-    public static void Interrupt() => signaled.Cancel();
 
     public static bool CanRepeat(IPoolRequest request) => request is not (FenceHostRequest or DeleteVolumeRequest { Request: null }
         or VolumeChange.Revert or VolumeChange.Set { NextGeneration: true } or VolumeChange { IsMerge: true, Request: null });
@@ -109,7 +105,7 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
             return false;
         }
         Report(refusal, Left());
-        using var cancelled = CancellationTokenSource.CreateLinkedTokenSource(stop, signaled.Token);
+        using var cancelled = CancellationTokenSource.CreateLinkedTokenSource(stop, Interruption.Signaled);
         do
         {
             // Polling, unlike repeating the request, runs no hooks and leaves no failed tasks.

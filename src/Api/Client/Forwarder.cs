@@ -28,6 +28,7 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
     readonly HttpClient plain = new(new SocketsHttpHandler
     {
         ConnectTimeout = NodeSocket.ReadyLimit, UseProxy = false, AllowAutoRedirect = false, UseCookies = false,
+        ConnectCallback = (asked, stop) => NodeSocket.ConnectMemberAsync(asked.DnsEndPoint, stop),
     })
     { Timeout = Timeout.InfiniteTimeSpan };
 

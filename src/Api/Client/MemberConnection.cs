@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 
 namespace OvirtSpm.Api.Client;
@@ -37,15 +36,6 @@ static class MemberConnection
         return isExpected;
     }
 
-    /// <summary>A host that loses power closes no connection. After its reboot, a probe ends each one before a request uses it.</summary>
-    static void EnableKeepAlive(Socket socket)
-    {
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, 120);
-    }
-
     static async ValueTask<Stream> ConnectAsync(IMembers members, bool isOpen, Uri? request, DnsEndPoint host, CancellationToken stop)
     {
         var mayBePlain = isOpen || request?.Scheme == Uri.UriSchemeHttps;
@@ -55,8 +45,7 @@ static class MemberConnection
         {
             throw new IOException(WhyNoKey(members, host));
         }
-        var stream = await NodeSocket.ConnectAsync(host, stop);
-        EnableKeepAlive(((NetworkStream)stream).Socket);
+        var stream = await NodeSocket.ConnectMemberAsync(host, stop);
         if (!isTls)
         {
             return stream;

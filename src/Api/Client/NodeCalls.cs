@@ -54,6 +54,9 @@ sealed class NodeCalls : IDisposable
 
     public TimeSpan Timeout => http.Timeout;
 
+    /// <summary>A signal ends the wait for a reply.</summary>
+    public bool IsInterruptible { get; set; }
+
     /// <param name="ask">Creates a new request, with a relative URL, for each attempt.</param>
     /// <param name="once">Disables retries, for a request that is not idempotent.</param>
     /// <param name="streams">The response is not buffered, so <paramref name="read"/> must apply <see cref="Timeout"/> itself.</param>
@@ -62,14 +65,15 @@ sealed class NodeCalls : IDisposable
         string path, Func<HttpRequestMessage> ask, Func<HttpContent, Task<T>> read, bool once = false, bool streams = false)
     {
         var started = Stopwatch.GetTimestamp();
+        var interrupted = IsInterruptible ? Interruption.OfRequest : CancellationToken.None;
         Uri? spm = null;
         async Task<T> AttemptAsync()
         {
             spm = null;
-            using var response = await SendAsync(ask, next => spm = next, streams);
+            using var response = await SendAsync(ask, next => spm = next, streams, interrupted);
             if (response.IsSuccessStatusCode)
             {
-                return await read(response.Content);
+                return await read(response.Content).WaitAsync(interrupted);
             }
             using var limit = new CancellationTokenSource(Timeout);
             throw await RefusalOfAsync(response).WaitAsync(limit.Token);
@@ -80,6 +84,10 @@ sealed class NodeCalls : IDisposable
             var first = AttemptAsync();
             await Task.WhenAny((Task)first);
             return await (once || first.IsCompletedSuccessfully ? first : RetryAsync(first, AttemptAsync));
+        }
+        catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
+        {
+            throw new WorkCancelledException("interrupted while waiting for a reply. The request may still take effect.");
         }
         catch (HttpRequestException failed) when (IsUnanswered(failed))
         {
@@ -141,7 +149,7 @@ sealed class NodeCalls : IDisposable
     }
 
     /// <summary>Follows redirects explicitly, to report which host did not respond and to detect a node that redirects to itself.</summary>
-    async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> ask, Action<Uri> sentOn, bool streams)
+    async Task<HttpResponseMessage> SendAsync(Func<HttpRequestMessage> ask, Action<Uri> sentOn, bool streams, CancellationToken stop)
     {
         Uri? next = null;
         for (var redirects = 0; ; redirects++)
@@ -149,7 +157,7 @@ sealed class NodeCalls : IDisposable
             using var request = ask();
             request.RequestUri = next ?? request.RequestUri;
             var response = await http.SendAsync(
-                request, streams ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead);
+                request, streams ? HttpCompletionOption.ResponseHeadersRead : HttpCompletionOption.ResponseContentRead, stop);
             if (NextOf(response) is not { } there || redirects == MaxRedirects)
             {
                 return response;

@@ -10,7 +10,8 @@ sealed partial class NodeClient
     /// <param name="guest">The name or UUID of a domain that libvirt knows on the node's host, or the name in the XML.</param>
     /// <param name="restart">Sets or removes the mark for restarts; null keeps it.</param>
     public Task<DefinitionReply> RegisterGuestAsync(string guest, string? xml = null, bool? restart = null) =>
-        SendAsync<DefinitionReply>(HttpMethod.Put, Definition(guest), new RegisterGuestRequest(xml, restart));
+        new FailoverWait(WaitsForFailover ? [this] : [], null, CancellationToken.None).RunAsync(() =>
+            SendAsync<DefinitionReply>(HttpMethod.Put, Definition(guest), new RegisterGuestRequest(xml, restart)));
 
     public Task<DefinitionReply> UnregisterGuestAsync(string guest, bool force) =>
         SendAsync<DefinitionReply>(HttpMethod.Delete, Definition(guest) + (force ? "?force=true" : ""));

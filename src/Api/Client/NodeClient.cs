@@ -29,7 +29,8 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     }
 
     /// <summary>Set for a user's commands, which retry after a failover; see <see cref="FailoverWait"/>.</summary>
-    public bool WaitsForFailover { get; init; }
+    /// <remarks>A signal also ends their wait for a reply.</remarks>
+    public bool WaitsForFailover { get; init => field = calls.IsInterruptible = value; }
 
     /// <summary>Set for a command from another machine, which calls <see cref="RequireReleaseAsync"/> before its first change.</summary>
     public bool ComparesRelease { get; init; }

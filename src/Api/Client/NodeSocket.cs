@@ -6,6 +6,11 @@ namespace OvirtSpm.Api.Client;
 /// <summary>Connects to a node. A host that is down is detected quickly, while a busy host at either end gets more time.</summary>
 static class NodeSocket
 {
+    const int KeepAliveSeconds = 5, MemberProbes = 120;
+
+    /// <summary>A command has no other evidence about a host, so it gives a silent one a minute.</summary>
+    const int ClientProbes = 11;
+
     /// <summary>The timeout for the TCP handshake, which the peer's kernel completes however busy its processes are.</summary>
     public static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(2);
 
@@ -33,12 +38,21 @@ static class NodeSocket
         }
     }
 
+    /// <summary>For a node's requests. They outlast ten minutes without a network, unless the host is found to be gone (R61).</summary>
+    public static async ValueTask<Stream> ConnectMemberAsync(DnsEndPoint host, CancellationToken stop)
+    {
+        var stream = (NetworkStream)await ConnectAsync(host, stop);
+        stream.Socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, MemberProbes);
+        OpenConnections.Add(stream.Socket, host);
+        return stream;
+    }
+
     /// <exception cref="TimeoutException">Nothing answered within <see cref="AnswerLimit"/>.</exception>
     public static async ValueTask<Stream> ConnectAsync(EndPoint node, CancellationToken stop)
     {
         var socket = node is UnixDomainSocketEndPoint
             ? new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
-            : new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            : CreateTcpSocket();
         try
         {
             // The timeout starts only after the connect call has been issued. A slow name server says nothing about the host.
@@ -66,6 +80,17 @@ static class NodeSocket
         {
             await connecting;
         }
+    }
+
+    /// <summary>A host that loses power closes no connection. After its reboot, a probe ends each one before a request uses it.</summary>
+    static Socket CreateTcpSocket()
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, ClientProbes);
+        return socket;
     }
 
     static bool IsEstablished(Socket socket)

@@ -95,14 +95,23 @@ sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
                 waits = DescribeWait();
                 progress?.Report(Reply.Progress);
             }
+            catch (Refusal gone) when (gone.Reason == AttachRequest.HostDead && owner != TaskOwner.Spm)
+            {
+                throw Refusal.Unknown($"task {Reply.Task} has ended with its host, '{gone.Host}'. The pool completes the operation or "
+                    + "rolls it back once that host's disks are released. 'spm disk list' shows the outcome.");
+            }
             catch (Refusal silent) when (silent.Code is RefusalCode.Unavailable or RefusalCode.NotLeader
                 && clock.GetElapsedTime(repliedAt) < SilenceLimit)
             {
                 // A node that restarts resumes its task, and does not remember the cancellation.
                 hasSentCancel &= owner == TaskOwner.Spm;
                 waits = DescribeSilence();
-                // The next SPM will answer. A node that is down may stay down, so the user can stop waiting for it.
-                await Task.Delay(PollInterval, clock, owner == TaskOwner.Spm ? CancellationToken.None : stop);
+                if (stop.IsCancellationRequested)
+                {
+                    throw new WorkCancelledException(
+                        $"task {Reply.Task} may go on, because its node does not respond. Cancel it with 'spm task cancel {Reply.Task}'.");
+                }
+                await Task.Delay(PollInterval, clock, CancellationToken.None);
             }
             catch (Refusal lost) when (lost.Code == RefusalCode.NotFound)
             {

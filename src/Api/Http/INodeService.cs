@@ -34,6 +34,9 @@ interface INodeService : IStoragePool
     /// <summary>Accepts another host's events for the event log.</summary>
     EventNoticeReply Take(EventNotice notice);
 
+    /// <summary>The node has started, and has yet to acquire its host id.</summary>
+    bool IsJoining => false;
+
     StatusReply Status();
 
     /// <summary>

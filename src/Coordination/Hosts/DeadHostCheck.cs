@@ -17,8 +17,9 @@ sealed class DeadHostCheck(Membership membership)
         return hosts[0];
     }
 
+    /// <param name="hasLeft">Its node has released the host id, and its machine does not answer. A wait would prove no more.</param>
     /// <exception cref="Refusal">The name does not match, or the host is not proven dead.</exception>
-    public void Check(KnownHost host, string name)
+    public void Check(KnownHost host, string name, bool hasLeft = false)
     {
         if (host.Id == membership.Identity.HostId)
         {
@@ -29,7 +30,10 @@ sealed class DeadHostCheck(Membership membership)
             throw Refusal.Invalid(
                 $"host id {host.Id} is named '{host.Name}', not '{name}'. Nothing was changed; check again which host is dead.");
         }
-        CheckDead(host);
+        if (!hasLeft)
+        {
+            CheckDead(host);
+        }
     }
 
     /// <inheritdoc cref="Check"/>

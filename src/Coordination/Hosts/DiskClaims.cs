@@ -15,6 +15,9 @@ sealed class DiskClaims(Func<int, Task<bool>> tryFence)
     /// <summary>Why one of this host's fence files for another host cannot be used; null if all can. No agent is run.</summary>
     public Func<HostRecord, string?> WhyUnusable { get; init; } = _ => null;
 
+    /// <summary>R59: whether this node has proven that the host with an id is off.</summary>
+    public Func<int, bool> IsOff { get; init; } = _ => false;
+
     /// <summary>H20: the caller, and whatever it calls, fences no host until the result is disposed of.</summary>
     public static IDisposable Suspend() => suspension.Value = new Suspension();
 

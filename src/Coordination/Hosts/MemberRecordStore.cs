@@ -47,6 +47,10 @@ sealed class MemberRecordStore(IControlArea controlArea)
     public async Task<bool> IsClosedAsync(int host, ulong generation) =>
         await ReadAsync(host) is { Newest: { IsClosed: true } closed } && closed.Generation >= generation;
 
+    /// <summary>R58: whether this generation has promised to renew its host id every second.</summary>
+    public async Task<bool> BeatsAsync(int host, ulong generation) =>
+        await ReadAsync(host) is { Newest: { Beats: true } record } && record.Generation == generation;
+
     async Task<RecordCopies<MemberRecord>> ReadAsync(int host)
     {
         var (first, second) = (new byte[controlArea.Layout.SectorSize], new byte[controlArea.Layout.SectorSize]);

@@ -125,7 +125,8 @@ sealed class Membership(
     /// <summary>
     /// R8: releases the host id after every write issued under it has completed. The caller must have closed the volumes.
     /// </summary>
-    public async Task LeaveAsync()
+    /// <param name="keepsHostId">R62: only waits for the writes, because the next process continues under R33.</param>
+    public async Task LeaveAsync(bool keepsHostId = false)
     {
         if (Keeper is { } keeper)
         {
@@ -134,7 +135,10 @@ sealed class Membership(
             await publishing.WaitAsync();
             publishing.Release();
             await controlArea.WhenAllWritesReturnedAsync();
-            await keeper.LeaveAsync();
+            if (!keepsHostId)
+            {
+                await keeper.LeaveAsync();
+            }
         }
     }
 
@@ -281,25 +285,6 @@ sealed class Membership(
     /// <summary>True if the host id is held under another lease name.</summary>
     public async Task<bool> IsHeldByOtherAsync() =>
         await LeaseOfAsync(identity.HostId) is { Timestamp: not 0 } held && held.Resource.ToString() != identity.LeaseName;
-
-    /// <summary>R23: the hosts that may be alive and have no ovirt-spm record. VDSM may be SPM on one of them.</summary>
-    /// <remarks>
-    /// An ovirt-spm node writes its record after joining. Until then, or if it died while joining, its lease name identifies it.
-    /// </remarks>
-    public IReadOnlyList<int> ForeignHosts()
-    {
-        // Allocate lazily: this runs at every poll of the lease, and the result is almost always empty.
-        List<int>? strangers = null;
-        foreach (var host in Keeper!.Hosts.Snapshot())
-        {
-            if (host.Id != identity.HostId && host.State is HostState.Live or HostState.Unknown && RecordOf(host.Id, host.Generation) is null
-                && !HostIdentity.IsLeaseName(host.Name))
-            {
-                (strangers ??= []).Add(host.Id);
-            }
-        }
-        return strangers ?? (IReadOnlyList<int>)[];
-    }
 
     /// <summary>
     /// R23: the host ids that are held without an ovirt-spm record. For commands, which do not run long enough to observe renewals.

@@ -16,7 +16,7 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// 136 u16 messaging port   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
 /// 144 64B address            208.. ignored, so that the record can grow
 /// </code>
-/// R28 applies as for host records. Only version 1.4.0 reads the flags from 4 upward, so every node sets them.
+/// R28 applies as for host records. Only version 1.4.0 reads the flags from 4 to 512, so every node sets them.
 /// </remarks>
 /// <param name="Host">The host id, 1 to 250.</param>
 /// <param name="IsClosed">The membership is revoked: other hosts reject this key.</param>
@@ -48,7 +48,10 @@ public sealed record MemberRecord(
     /// <summary>The host tells a guest that is being restored in place from one that is moving (flag 512).</summary>
     public bool KnowsRollbacks { get; init; }
 
-    private const uint GuestsFlag = 256, RollbacksFlag = 512;
+    /// <summary>R58: this generation renews its host id every second from now on (flag 1024).</summary>
+    public bool Beats { get; init; }
+
+    private const uint GuestsFlag = 256, RollbacksFlag = 512, BeatsFlag = 1024;
     private const ushort Member = 1;
     private const ushort Closed = 2;
     private const byte Protocol = 1;
@@ -85,7 +88,7 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt32LittleEndian(
             sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0)
             | (FollowsStorageChanges ? StorageChangesFlag : 0) | (MapsOversized ? OversizedFlag : 0)
-            | (KeepsGuests ? GuestsFlag : 0) | (KnowsRollbacks ? RollbacksFlag : 0));
+            | (KeepsGuests ? GuestsFlag : 0) | (KnowsRollbacks ? RollbacksFlag : 0) | (Beats ? BeatsFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -132,7 +135,7 @@ public sealed record MemberRecord(
         record = parsed with
         {
             MapsOversized = (flags & OversizedFlag) != 0, KeepsGuests = (flags & GuestsFlag) != 0,
-            KnowsRollbacks = (flags & RollbacksFlag) != 0,
+            KnowsRollbacks = (flags & RollbacksFlag) != 0, Beats = (flags & BeatsFlag) != 0,
         };
         return RecordError.None;
     }

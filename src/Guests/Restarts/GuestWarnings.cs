@@ -30,8 +30,9 @@ static class GuestWarnings
         {
             return warning with { Text = $"{opening}, and is not restarted now: {why.TrimEnd('.')}" };
         }
-        // The problem of a lost host or a stopped node already names the disks of its unmarked guests.
-        if (!guest.IsMarked && guest.IsOpen && (guest.Writers ?? [guest.Host]).Contains(guest.Host))
+        // The problem of a silent host already names the disks of its unmarked guests.
+        var isOnSilentHost = standing.QuietHost is not { Presence: Presence.Left } && (guest.Writers ?? [guest.Host]).Contains(guest.Host);
+        if (!guest.IsMarked && guest.IsOpen && isOnSilentHost)
         {
             return null;
         }

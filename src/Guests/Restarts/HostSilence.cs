@@ -36,13 +36,15 @@ sealed class HostSilence(LiveHost host)
         List<string> signature = [];
         foreach (var view in Views)
         {
-            var presence = await PresenceOfAsync(view);
-            signature.Add($"{view.Id} {view.Generation} {presence}");
+            var isOff = host.Volumes.Claims.IsOff(view.Id);
+            var presence = isOff ? Presence.Silent : await PresenceOfAsync(view);
+            signature.Add($"{view.Id} {view.Generation} {presence} {isOff}");
             if (await RecordOfAsync(view) is { Url.Length: > 0 } record)
             {
                 hosts.Add(new(view.Id, record.Name, record.Url, presence)
                 {
-                    Record = record, Generation = view.Generation, IsSeen = IsSeen(view), IsInMaintenance = record.Maintenance,
+                    Record = record, Generation = view.Generation, IsInMaintenance = record.Maintenance, IsOff = isOff,
+                    IsSeen = isOff || IsSeen(view),
                 });
             }
         }

@@ -6,7 +6,7 @@ enum Presence
 {
     Renewing,
 
-    /// <summary>Its host id is held, and has not changed for 3 T + 0.5 s.</summary>
+    /// <summary>Its host id is held, and has not changed for 3 T + 0.5 s, or it is proven off.</summary>
     Silent,
 
     /// <summary>Its node has released the host id. Its guests may still run.</summary>
@@ -25,6 +25,9 @@ sealed record HostStanding(int Id, string Name, string Url, Presence Presence)
 
     /// <summary>H20: the host does not renew here, but it answers on the network, or renews in another domain.</summary>
     public bool ShowsLife { get; init; }
+
+    /// <summary>R59: it is proven off, which no sign of life from before can contradict.</summary>
+    public bool IsOff { get; init; }
 
     /// <summary>H29: its boot is fenced, or it is confirmed dead.</summary>
     public bool IsGone { get; init; }

@@ -16,7 +16,7 @@ sealed class RestartSurvey(
 
     public IRestartTarget NodeOf(HostStanding member) => member.Id == host.Id ? own : host.PeerAt(member.Url);
 
-    /// <summary>Other hosts are queried only as far as a guest that the pool would start may be down.</summary>
+    /// <summary>Other hosts are queried only for a guest that the pool may have to start, or whose node is stopped.</summary>
     /// <param name="unread">Receives a message for each guest that is left out, because its record cannot be read.</param>
     public async Task<RestartSite> ReadAsync(List<string> unread)
     {
@@ -27,7 +27,7 @@ sealed class RestartSurvey(
             await host.Membership.RefreshRecordsInUseAsync(host.Id);
         }
         var site = await silence.SiteOfAsync(guests);
-        var doubtful = guests.FindAll(guest => guest.IsStartedByPool && IsDoubtful(guest, site));
+        var doubtful = guests.FindAll(guest => IsDoubtful(guest, site));
         if (doubtful is [])
         {
             return site;
@@ -46,7 +46,7 @@ sealed class RestartSurvey(
                 return await WithRoomAsync(member);
             }
             var (renewing, gone) = await elsewhere;
-            var showsLife = renewing.Contains(member.Name) || await machine.AnswersAsync(member.Url);
+            var showsLife = !member.IsOff && (renewing.Contains(member.Name) || await machine.AnswersAsync(member.Url));
             var isGone = await silence.IsGoneAsync(member) || !showsLife && gone.Contains(member.Name);
             return member with { ShowsLife = showsLife, IsGone = isGone };
         }
@@ -76,8 +76,12 @@ sealed class RestartSurvey(
         };
     }
 
-    static bool IsDoubtful(WantedGuest guest, RestartSite site) =>
-        guest.Writers is null || GuestStanding.Of(guest, site).State != Standing.Running;
+    static bool IsDoubtful(WantedGuest guest, RestartSite site)
+    {
+        var standing = GuestStanding.Of(guest, site);
+        return guest.IsStartedByPool
+            ? guest.Writers is null || standing.State != Standing.Running : standing.QuietHost is { Presence: Presence.Left };
+    }
 
     async Task<List<WantedGuest>> ReadGuestsAsync(List<string> unread)
     {

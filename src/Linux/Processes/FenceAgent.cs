@@ -52,6 +52,10 @@ sealed partial class FenceAgent(string file, string host, TimeProvider clock, ui
             && !options.Exists(one => one.Name == "sbd" && one.Value.Equals("trusted", StringComparison.OrdinalIgnoreCase));
     }
 
+    /// <summary>R59: false for the agents whose "off" only says that a cluster has given the host up.</summary>
+    /// <exception cref="Refusal">The file cannot be used.</exception>
+    public bool ReportsPower() => Path.GetFileName(Read(file).Agent) is not ("fence_sbd" or "fence_pacemaker");
+
     /// <summary>The agent and its options, in a form that is equal for two files that say the same.</summary>
     /// <exception cref="Refusal">The file cannot be used.</exception>
     public string ReadSettings()

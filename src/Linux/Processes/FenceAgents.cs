@@ -61,14 +61,21 @@ sealed partial class FenceAgents(string folder, TimeProvider clock, uint owner =
     }
 
     /// <summary>R39: finds the first level whose agents all control power and report its state. Nothing is switched.</summary>
+    /// <param name="wrongLevels">R60: the numbers of the levels that are not used.</param>
     /// <returns>The level, its agents that report "on", and why the earlier levels were passed over.</returns>
     /// <exception cref="Refusal">No level can be used.</exception>
-    public async Task<(FenceLevel Level, List<FenceAgent> Powered, string? PassedOver)> ReachAsync(string host)
+    public async Task<(FenceLevel Level, List<FenceAgent> Powered, string? PassedOver)> ReachAsync(
+        string host, IReadOnlyCollection<int>? wrongLevels = null)
     {
         List<Refusal> failures = [];
         string Reasons() => string.Join("; ", failures.Select(failed => failed.Message.TrimEnd('.'))) + ".";
         foreach (var level in LevelsOf(host))
         {
+            if (wrongLevels?.Contains(level.Number) == true)
+            {
+                failures.Add(Refusal.Conflict($"fence level {level.Number} has reported that '{host}' is off while it was running."));
+                continue;
+            }
             try
             {
                 await level.RequirePowerAgentsAsync();

@@ -85,6 +85,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>R41: whether the host's main domain has the newest pool version. Only a further domain has to ask.</summary>
     public Func<Task<bool>> HasMainRisen { get; init; } = () => Task.FromResult(true);
 
+    /// <summary>R62: whether the node was stopped for a restart. Ask only after the stop.</summary>
+    public Func<bool> IsRestarting { get; init; } = () => false;
+
     public VersionGate Gate => field ??= new VersionGate(membership, HasMainRisen, clock, log);
 
     /// <summary>Checks that other hosts can use this node's address; null if it has none.</summary>
@@ -348,10 +351,13 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         await BeforeVolumesClose();
         // R8: close the volumes first. A guest that writes continuously would always have a write in flight.
         await volumes.CloseAsync();
+        // R33 spares no wait without a watchdog timeout.
+        var keepsHostId = IsRestarting() && membership.Timing.WatchdogTimeout > TimeSpan.Zero;
+        await (keepsHostId ? membership.Keeper!.RenewSoonAsync() : Task.CompletedTask);
         renewing.Cancel();
         await lost;
-        await membership.LeaveAsync();
-        log.Info("host id released");
+        await membership.LeaveAsync(keepsHostId);
+        log.Info(keepsHostId ? "host id kept for the next process" : "host id released");
     }
 
     /// <summary>Each job has its own loop, so that one that fails or hangs holds up no other.</summary>

@@ -51,10 +51,18 @@ sealed class HostService(HostNode node) : IHostService
         {
             return null;
         }
-        return found is { Record: { Url.Length: > 0 } record, State: HostState.Live or HostState.Unknown }
-            ? await VerifiedUrlAsync(record)
-            : throw Refusal.Unavailable($"{found} does not respond ({found.State.ToString().ToLowerInvariant()}), "
-                + "and no other host can answer for it. Try again when it is running.");
+        // R40: a fenced boot may still be running.
+        var isFenced = found.Record is { } last && node.Volumes.Layers.IsFenced(last) && !await NodeSocket.AcceptsAsync(last.Url);
+        if (!isFenced && found is { Record: { Url.Length: > 0 } record, State: HostState.Live or HostState.Unknown })
+        {
+            return await VerifiedUrlAsync(record);
+        }
+        var state = isFenced ? "fenced" : found.State.ToString().ToLowerInvariant();
+        var message = $"{found} does not respond ({state}), and no other host can answer for it. Try again when it is running.";
+        throw new Refusal(RefusalCode.Unavailable, message)
+        {
+            Reason = isFenced || found.State == HostState.Dead ? AttachRequest.HostDead : null, Host = found.Name,
+        };
     }
 
     public async Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request)

@@ -169,6 +169,8 @@ sealed class NodeService : INodeService
             CancellationToken.None);
     }
 
+    public bool IsJoining => node is { RestartingFor: not null, JoinedFor: null };
+
     public Task<VolumeReply> DeactivateAsync(string reference, bool force = false) =>
         hooks.DeactivateAsync(reference, this, IsActive, () => node.Volumes.DeactivateAsync(reference, force), CancellationToken.None);
 

@@ -27,6 +27,7 @@ sealed class MemberDirectory(
     Task pause = Task.CompletedTask;
     Task? nextLookup;
     HostGeneration? announced;
+    bool promisesBeats;
     TaskCompletionSource announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public HostGeneration? Self => membership.IsValid ? new HostGeneration(membership.Identity.HostId, membership.Generation) : null;
@@ -183,6 +184,9 @@ sealed class MemberDirectory(
         return true;
     }
 
+    /// <summary>R58: this host has begun to beat since it wrote its member record.</summary>
+    public bool HasBegunToBeat => membership.Keeper is { Beats: true } && !promisesBeats;
+
     /// <summary>True if this host's member record, as last read, lists its current keys.</summary>
     public bool IsPublished(NodeKey key) => Self is { } self && RecordOf(self) is { IsClosed: false } record && (record.Key, record.NextKey) == (key.Hash, key.NextHash);
 
@@ -196,12 +200,12 @@ sealed class MemberDirectory(
                 controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port,
                 reached,
                 NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
-                { MapsOversized = true, KeepsGuests = true, KnowsRollbacks = true });
+                { MapsOversized = true, KeepsGuests = true, KnowsRollbacks = true, Beats = membership.Keeper!.Beats });
             if (written is not null)
             {
                 lock (gate)
                 {
-                    announced = self;
+                    (announced, promisesBeats) = (self, written.Beats);
                     announcement.SetResult();
                     announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 }

@@ -79,7 +79,9 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     /// <summary>Stops the actor system. A later step starts a new one.</summary>
     public Task EndAsync() => system is { } last ? EndAsync(last) : Task.CompletedTask;
 
-    public async ValueTask DisposeAsync() => await EndAsync();
+    /// <remarks>R62: a node that still holds its host id is restarted, and does not spend a second on leaving the cluster.</remarks>
+    public async ValueTask DisposeAsync() =>
+        await (system is { } last ? EndAsync(last, leaves: directory.Self is null) : Task.CompletedTask);
 
     MeshState Observe(MeshSystem now, HostGeneration self, Func<int, bool> hasFailedProbe)
     {
@@ -139,10 +141,10 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         return true;
     }
 
-    async Task EndAsync(MeshSystem former)
+    async Task EndAsync(MeshSystem former, bool leaves = true)
     {
         system = null;
         (asked, hasFounded, strayedSince, lost, downing) = (null, false, null, null, new Downing());
-        await former.DisposeAsync();
+        await former.EndAsync(leaves);
     }
 }

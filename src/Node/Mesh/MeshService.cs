@@ -99,6 +99,7 @@ sealed class MeshService(
             }
             isPublished &= directory.IsPublished(key);
         }
+        isPublished &= !directory.HasBegunToBeat;
         if (rekeying.Step(isPublished))
         {
             isPublished = false;

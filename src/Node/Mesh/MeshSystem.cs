@@ -164,11 +164,13 @@ sealed class MeshSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>Leaves the cluster gracefully if possible, so that the other hosts do not see a failure.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => EndAsync(leaves: true);
+
+    /// <param name="leaves">Leaves the cluster gracefully if possible, so that the other hosts do not see a failure.</param>
+    public async ValueTask EndAsync(bool leaves)
     {
         links.LoseAll();
-        if (Place == MeshPlace.Inside)
+        if (leaves && Place == MeshPlace.Inside)
         {
             using var timeout = new CancellationTokenSource(LeaveTimeout);
             await cluster.LeaveAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -65,7 +65,7 @@ static class NodeComposition
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
             RevertRecord = new RevertRecord(controlArea.Uuid, [options.State, sockets], log),
-            HasMainRisen = () => HasMainRisenAsync(options),
+            HasMainRisen = () => HasMainRisenAsync(options), IsRestarting = options.IsRestarting,
         };
         metrics.Readings = page.OncePerScrape(() => Read(node));
         page.Volumes = () => node.Pool?.SampleVolumes() ?? [];
@@ -80,8 +80,9 @@ static class NodeComposition
                 () => membership.Keeper?.Deadline.Holds() == true, ThisHost.BootClock),
         };
         PeriodicService[] sleep = sleepWatch is null ? [] : [sleepWatch.RunAsync];
+        var gone = new GoneHosts(membership, leader.Route, parts.Volumes.Layers, MachineProbe.AnswersAsync, ThisHost.BootClock);
         return (node, service, parts,
-            [.. parts.Background, .. sleep, (loops, stop) => peers.RunAsync(service, loops, stop), authority.RunAsync]);
+            [.. parts.Background, .. sleep, gone.RunAsync, (loops, stop) => peers.RunAsync(service, loops, stop), authority.RunAsync]);
     }
 
     /// <exception cref="Refusal">The main domain's node does not answer.</exception>

@@ -51,6 +51,9 @@ sealed class NodeOptions
     /// <summary>Not a setting: reads the addresses of the nodes of this host's other shared domains.</summary>
     internal Func<IEnumerable<string>> OtherNodes { get; set; } = () => [];
 
+    /// <summary>Not a setting: R62, whether the node has been stopped for a restart.</summary>
+    internal Func<bool> IsRestarting { get; set; } = () => false;
+
     /// <summary>Not a setting: reads the address of the node of this host's main domain; null if this node is that one.</summary>
     internal Func<string?> MainNode { get; set; } = () => null;
 

@@ -22,8 +22,14 @@ static class NodeCommands
         {
             command.Add(option);
         }
-        command.SetAction((parsed, stop) => NodeHost.RunAsync(
-            NodeSettings.Read(parsed, parsed.GetValue(config)), StorageKinds.Find, stop));
+        command.SetAction((parsed, stop) =>
+        {
+            NodeOptions Read() => NodeSettings.Read(parsed, parsed.GetValue(config));
+
+            var options = Read();
+            options.IsRestarting = RestartSignal.Expect(options, Read, () => CommandContext.HasHungUp);
+            return NodeHost.RunAsync(options, StorageKinds.Find, stop);
+        });
         return command.In(DomainScope.None);
     }
 

@@ -78,8 +78,8 @@ public static class SpmCommand
     public static async Task<int> RunAsync(string[] arguments)
     {
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, ShutDownOnHangup);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => FailoverWait.Interrupt());
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => FailoverWait.Interrupt());
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => Interruption.Signal());
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => Interruption.Signal());
         return await RunAsync(arguments, afterSignal: TimeSpan.FromMinutes(2), CancellationToken.None);
     }
 
@@ -110,8 +110,9 @@ public static class SpmCommand
     static void ShutDownOnHangup(PosixSignalContext signal)
     {
         signal.Cancel = CommandContext.HasHungUp = true;
-        Console.Error.WriteLine("spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep "
-            + "it running, start it as a service or with nohup.");
+        Console.Error.WriteLine(RestartSignal.IsExpected ? "spm: stopping for a restart (SIGHUP)"
+            : "spm: the terminal or shell that started this program has closed (SIGHUP); shutting down cleanly. To keep it running, "
+                + "start it as a service or with nohup.");
         ProcessIdentity.Own.Signal(Native.SIGTERM);
     }
 }

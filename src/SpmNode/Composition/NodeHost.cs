@@ -28,6 +28,9 @@ static class NodeHost
     /// </summary>
     static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(30);
 
+    /// <summary>R62: no disk is extended until this process has exited.</summary>
+    static readonly TimeSpan ClientTimeoutInRestart = TimeSpan.FromSeconds(0.25);
+
     /// <param name="find">Locates the node's domain.</param>
     public static async Task<int> RunAsync(NodeOptions options, Func<DomainAddress, DomainPlace> find, CancellationToken stop)
     {
@@ -137,7 +140,8 @@ static class NodeHost
                     listener is null ? LocalSocket.AddressOf(SocketPlace.OfApi(options.State)) : $"http://{listener.LocalEndPoint}");
             },
             ending => domain.RunAsync(service.Ready, ending),
-            ended => Task.WhenAll(background.Select(run => run(domain.Loops, ended))), ClientTimeout);
+            ended => Task.WhenAll(background.Select(run => run(domain.Loops, ended))),
+            () => options.IsRestarting() ? ClientTimeoutInRestart : ClientTimeout);
         await using var app = ApiServer.Build(listener, domain.Service, lifetime, new ApiServerOptions(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,

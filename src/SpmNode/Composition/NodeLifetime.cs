@@ -14,7 +14,7 @@ namespace OvirtSpm.SpmNode.Composition;
 /// <param name="clientTimeout">How long requests in progress may continue after the node has stopped.</param>
 sealed class NodeLifetime(
     Action announce, Func<CancellationToken, Task> node, Func<CancellationToken, Task> background,
-    TimeSpan clientTimeout) : IHostedLifecycleService, IDisposable
+    Func<TimeSpan> clientTimeout) : IHostedLifecycleService, IDisposable
 {
     static readonly TimeSpan BackgroundTimeout = TimeSpan.FromSeconds(10);
 
@@ -52,7 +52,7 @@ sealed class NodeLifetime(
     {
         ending.Cancel();
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cut.CancelAfter(clientTimeout);
+        cut.CancelAfter(clientTimeout());
         // R26: stop the background loops only now, so that a suspend is still delayed during the final handover.
         ended.Cancel();
         // A background loop that is blocked on a hung device must not keep the process from exiting.

@@ -77,8 +77,8 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         var ended = task;
         if (task.State != "done")
         {
-            var stop = task.CanCancel ? context.Stop : CancellationToken.None;
-            ended = await new TaskWatch(Node, task, context.Clock).FollowAsync(context.Progress, stop);
+            var watch = new TaskWatch(Node, task, context.Clock);
+            ended = await (task.CanCancel ? watch.FollowAsync(context.Progress, context.Stop) : FollowWithoutCancellingAsync(watch));
         }
         // A new SPM knows from the journal that the task is done, but not its result.
         if (task.Kind == "delete")
@@ -86,6 +86,16 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
             return ended with { Deleted = ended.Deleted ?? new(task.Volume, 0, 0) };
         }
         return ended with { Result = ended.Result ?? await pool.AskAsync(new GetVolumeRequest(task.Volume)) };
+    }
+
+    /// <summary>R61: most such tasks end soon after a signal, and the command can then report the outcome.</summary>
+    async Task<TaskReply> FollowWithoutCancellingAsync(TaskWatch watch)
+    {
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Clock);
+        using var signal = context.Stop.Register(() => patience.CancelAfter(Interruption.Grace));
+        var last = await watch.FollowAsync(context.Progress, CancellationToken.None, _ => patience.IsCancellationRequested);
+        return last.HasEnded ? last : throw new WorkCancelledException(
+            $"the task cannot be cancelled, and may still take effect. Follow it with 'spm task wait {last.Task}'.");
     }
 
     async Task<TaskReply> FollowNodeAsync(TaskReply task)

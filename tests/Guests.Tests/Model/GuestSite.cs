@@ -190,6 +190,10 @@ sealed class GuestSite : IDisposable
         return null;
     }
 
+    /// <summary>R40: whether the LUN has the tag of one of that host's boots.</summary>
+    public bool WasFenced(GuestHost host) =>
+        Formats.Domain.FencedBoot.In(PoolDomain.OpenAsync(World.Lun).Result.Group.Tags).Any(boot => $"host{boot.Host}" == host.Name);
+
     /// <summary>Prepares a request that deletes the guest volume and creates another.</summary>
     public void MoveRecordToFirstHalf()
     {

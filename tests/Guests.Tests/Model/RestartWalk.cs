@@ -24,7 +24,7 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
     /// <returns>The violated rule and the steps that led to it; null if all rules held.</returns>
     public static string? Run(ulong seed, int rounds)
     {
-        using var model = new RestartModel(seed: seed);
+        using var model = new RestartModel(seed: seed, prepare: world => world.Power!.IsWatched = seed % 2 == 1);
         var walk = new RestartWalk(model, new TestChoice(seed));
         try
         {
@@ -202,7 +202,7 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
         model.Fenced.Clear();
         model.Pass(seconds);
         Assert.False(model.Fenced.Intersect(names).Any(), "H20: a host was fenced although it answered or renewed");
-        if (keeper is not null && model.Fenced.Contains(keeper.Name))
+        if (keeper is not null && Runner is not null && model.Site.WasFenced(keeper))
         {
             isWanted = null;
         }

@@ -22,6 +22,36 @@ public sealed class RestartTests
     }
 
     [Fact]
+    public void R59_the_guest_of_a_host_that_is_proven_off_restarts_without_a_switch()
+    {
+        using var model = new RestartModel(prepare: world => world.Power!.IsWatched = true);
+
+        model.Home.PowerOff();
+        model.Pass(10);
+
+        Assert.Equal(["host1"], model.RunsOn);
+        Assert.True(model.Site.WasFenced(model.Home));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void R59_a_host_that_dies_after_its_node_was_stopped_is_only_reported_with_its_guest(bool isMarked)
+    {
+        using var model = new RestartModel(isMarked, prepare: world => world.Power!.IsWatched = true);
+        model.Home.StopNodeCleanly();
+        model.Pass(60);
+        Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+
+        model.Home.PowerOff();
+        model.Pass(60);
+
+        Assert.False(model.Site.WasFenced(model.Home));
+        Assert.Contains("'spm host confirm-dead host2'", model.WhyDown());
+        Assert.Contains(model.Other.Service!.Status().Ranked!, one => one is { Code: ProblemCode.HostLostWithDisks, HostId: 2 });
+    }
+
+    [Fact]
     public void The_guest_of_the_SPM_is_restarted_by_its_successor()
     {
         using var model = new RestartModel();

@@ -22,6 +22,9 @@ internal sealed record Mutant(
     /// <summary>Looked for where a host returns after it was fenced.</summary>
     public bool WrongFences { get; init; }
 
+    /// <summary>The class of scripted worlds that finds it, instead of a campaign.</summary>
+    public string? FoundBy { get; init; }
+
     public static IReadOnlyList<Mutant> All { get; } =
     [
         new("revert-repaired", "R57: the SPM repairs a reverted LUN from memory",
@@ -117,6 +120,7 @@ internal sealed record Mutant(
             "src/Storage/Block", "Spm/HostFencing.cs", "if (sign is not null)", "if (sign is { Length: 0 })") { Deposes = true },
         new("every-boot-void", "R40: a fenced host's entries stay void in its later boots",
             "src/Formats", "SpmVolume/HostActivations.cs", " && sector.Owner.BootId == boot ?", " ?") { Deposes = true },
+        .. PowerMutants.All,
         new("found-off-powered-on", "R39: a host that was found off is powered on",
             "src/Storage/Block", "Spm/HostFencing.cs", "if (found.WasOff)", "if (found.WasOff && found.Detour is [])")
         {

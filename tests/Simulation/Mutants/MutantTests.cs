@@ -39,6 +39,13 @@ public partial class MutantTests(ITestOutputHelper output)
     {
         var mutant = Mutant.All.Single(mutant => mutant.Name == name);
         using var build = new MutantBuild(mutant);
+        if (mutant.FoundBy is { } scripted)
+        {
+            var (exitCode, report) = Repository.Run(build.Program, ["-class", $"*.{scripted}"], Clone.Root);
+            Assert.True(exitCode == 1 && report.Contains("[FAIL]", StringComparison.Ordinal), $"{name} was not found:\n{report}");
+            return;
+        }
+
         string[] world = mutant switch
         {
             { Cuts: true } => ["--cuts", "--hosts", "5"],

@@ -15,6 +15,7 @@ using OvirtSpm.Qemu;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
+using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.Storage.Block.Spm.Terms;
 
@@ -52,6 +53,11 @@ internal sealed class PoolHost
     public int Id { get; }
 
     public string Url => $"http://host{Id}";
+
+    public Guid Boot => boot;
+
+    /// <summary>R62: its next stop is for a restart.</summary>
+    public bool IsRestarting { get; set; }
 
     public SimPath Path { get; }
 
@@ -342,11 +348,13 @@ internal sealed class PoolHost
             policy, clock, new MonitorInstruments(meter), Log);
         var imager = new SimImager(world, this, lun, new QemuTransfer(domain, new SimServer(this, life), "/run", clock));
         (Clock, Delegated) = (clock, new DelegatedLun(domain, maps, () => membership.Generation, imager));
+        var power = new SimFence(world, this, clock);
+        var off = world.Options.WatchesPower ? new OffWatch(domain, membership, power, leader.Route, clock, Log) : null;
         var volumes = new VolumeGroupHost(
             domain, membership, maps, activator, guestService, growth, imager, clock, world.Choice,
             new PoolCounters(), Log)
         {
-            Power = new SimFence(world, this, clock),
+            Power = power, OffWatch = off,
             AskHost = (url, request) => world.Network.AskAsync(
                 this, life, clock, url, peer => peer.ViewAsync(request), CancellationToken.None),
             Claims = Claims = world.Options.IsQuick ? new DiskClaims(fences.TryAsync) : DiskClaims.WithoutFencing,
@@ -354,25 +362,27 @@ internal sealed class PoolHost
         var node = Node = new HostNode(membership, leader, volumes, guestService, clock, Log)
         {
             Network = world.Options.HasHeartbeats ? new SimSight(world, this, membership, clock) : null,
-            HasMainRisen = () => Task.FromResult(HasMainRisen),
+            HasMainRisen = () => Task.FromResult(HasMainRisen), IsRestarting = () => IsRestarting,
             Peers = world.Options.HasPreferences ? new LostNotices() : null,
         };
-        _ = world.Options.IsQuick ? AnnounceAsync(membership, clock) : null;
+        _ = off?.RunAsync(node.Loops, CancellationToken.None);
+        _ = world.Options.IsQuick || off is not null ? AnnounceAsync(membership, clock) : null;
         await node.RunAsync(() => LeftServed = [], stop);
     }
 
     /// <summary>Writes a member record after each join, as the node's messaging service does.</summary>
     private async Task AnnounceAsync(Membership membership, TimeProvider clock)
     {
-        for (var announced = 0ul; ; await Coordination.Pause.ForAsync(TimeSpan.FromSeconds(1), clock, CancellationToken.None))
+        for (var announced = (0ul, false); ; await Coordination.Pause.ForAsync(TimeSpan.FromSeconds(1), clock, CancellationToken.None))
         {
             try
             {
-                if (membership is { IsValid: true, Generation: var generation } && generation != announced)
+                if (membership is { IsValid: true, Generation: var generation, Keeper.Beats: var beats }
+                    && (generation, beats) != announced)
                 {
                     await membership.PublishMemberAsync(sequence => new MemberRecord(
-                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0));
-                    announced = generation;
+                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0) { Beats = beats });
+                    announced = (generation, beats);
                 }
             }
             catch (IOException)

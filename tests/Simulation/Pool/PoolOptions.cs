@@ -27,6 +27,9 @@ internal sealed record PoolOptions(
     /// <summary>R40: a fenced host that returns (<see cref="WrongFenceScenario"/>) takes the place of the random faults.</summary>
     public bool HasWrongFences { get; init; }
 
+    /// <summary>R59: the nodes watch each other's power, once the world has a controller.</summary>
+    public bool WatchesPower { get; init; }
+
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
     public int? SparesNothing { get; init; }
 

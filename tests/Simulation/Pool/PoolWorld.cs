@@ -105,6 +105,9 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>Set by a scenario: called when an agent's action "off" ends.</summary>
     public Action? AfterAgentOff { get; set; }
 
+    /// <summary>R60: what the hosts' fence levels report. Null if the hosts have no files, as far as that rule goes.</summary>
+    public SimController? Controller { get; set; }
+
     public List<string> AgentActions { get; } = [];
 
     public StrayIo Stray { get; }

@@ -1,7 +1,7 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.Simulation.Pool;
 
@@ -17,7 +17,11 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
 
     public bool Covers(HostRecord host) => true;
 
-    public async Task<HostSwitch> ReachAsync(HostRecord host)
+    public bool IsConfigured => world.Controller is not null && owner != world.Controller.HostWithoutFiles;
+
+    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) => [world.Controller!.LevelOf(world.Hosts[host.Host - 1], clock)];
+
+    public async Task<HostSwitch> ReachAsync(HostRecord host, IReadOnlyCollection<int> wrongLevels)
     {
         if (world.AgentAnswersAfter > TimeSpan.Zero)
         {
@@ -25,7 +29,7 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         }
 
         var isOff = world.Agent == AgentBehavior.CallsOff || (world.Hosts[host.Host - 1].IsOff && !world.HidesPowerState);
-        return world.Agent == AgentBehavior.Unreachable ? throw Refusal.Unavailable("the controller does not answer.")
+        return world.Agent == AgentBehavior.Unreachable || wrongLevels.Count > 0 ? throw Refusal.Unavailable("no level can be used.")
             : new HostSwitch(isOff, () => FenceAsync(host, isOff), () => UnfenceAsync(host, isOff));
     }
 
@@ -77,7 +81,7 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         if (wasOff)
         {
             // An operator switches it on, so that its next boot meets the tag.
-            Boot(host);
+            Boot(host, afterSeconds: 15);
         }
         else
         {
@@ -95,17 +99,17 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         world.AgentActions.Add("on");
         if (poweredOff.Remove(host.Host))
         {
-            Boot(host);
+            Boot(host, afterSeconds: 2);
         }
 
         return Task.CompletedTask;
     }
 
-    private void Boot(HostRecord host)
+    private void Boot(HostRecord host, int afterSeconds)
     {
         if (world.Agent != AgentBehavior.LeavesOff)
         {
-            world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(2));
+            world.Hosts[host.Host - 1].RestartAfter(TimeSpan.FromSeconds(afterSeconds));
         }
     }
 }

@@ -6,7 +6,7 @@ using OvirtSpm.Linux.Processes;
 using OvirtSpm.SpmNode.Cli;
 using OvirtSpm.SpmNode.Tests.Hooks;
 using OvirtSpm.Storage.Block.Hosting;
-using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.SpmNode.Tests.Cli;
 
@@ -244,7 +244,7 @@ public sealed class FenceLevelTests : IDisposable
     {
         await using var members = new MemberClients(TimeSpan.FromSeconds(1), null, isOpen: true);
         var host = new HostRecord(Guid.Empty, 2, 1, 1, Guid.Empty, Guid.Empty, "b", "", "test", WatchdogKind.None, 0, 1);
-        return await new PowerFence(agents, members).ReachAsync(host);
+        return await new PowerFence(agents, members).ReachAsync(host, []);
     }
 
     string At(string name) => Path.Combine(scripts.Folder, name);

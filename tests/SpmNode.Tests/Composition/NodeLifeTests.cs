@@ -100,7 +100,8 @@ public sealed class NodeLifeTests : IDisposable
         await life.RunAsync(app, stop.Token);
     }
 
-    NodeLifetime Life(Func<CancellationToken, Task> run) => new(() => seen.Add("announced"), run, OthersAsync, TimeSpan.FromSeconds(0.3));
+    NodeLifetime Life(Func<CancellationToken, Task> run) =>
+        new(() => seen.Add("announced"), run, OthersAsync, () => TimeSpan.FromSeconds(0.3));
 
     async Task OthersAsync(CancellationToken ended)
     {

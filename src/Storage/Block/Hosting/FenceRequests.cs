@@ -15,10 +15,13 @@ sealed class FenceRequests(
     /// <returns>True if that host is fenced.</returns>
     public async Task<bool> TryAsync(int host)
     {
-        // The SPM decides. This only saves it a request for every conflict with a healthy host.
-        if (host == membership.Identity.HostId || membership.Keeper?.Hosts.Find(host) is not { State: not HostState.Free } seen
-            || clock.GetElapsedTime(0) - seen.Since <= LeaseTiming.CloneWatchTime(membership.Timing.IoTimeout)
-            || !(await ActivationMaps.ReadAllAsync(domain)).Of(host).Active().Any())
+        if (host == membership.Identity.HostId || membership.Keeper?.Hosts.Find(host) is not { State: not HostState.Free } seen)
+        {
+            return false;
+        }
+        // Only the SPM knows whether a host that seemed healthy a moment ago is proven off (R59).
+        var seemsHealthy = clock.GetElapsedTime(0) - seen.Since <= LeaseTiming.CloneWatchTime(membership.Timing.IoTimeout);
+        if (seemsHealthy && !membership.Keeper.Beats || !(await ActivationMaps.ReadAllAsync(domain)).Of(host).Active().Any())
         {
             return false;
         }
@@ -33,6 +36,10 @@ sealed class FenceRequests(
             });
             await domain.ReadMetadataAsync();
             return true;
+        }
+        catch (Refusal) when (seemsHealthy)
+        {
+            return false;
         }
         catch (Refusal refused)
         {

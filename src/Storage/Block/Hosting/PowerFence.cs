@@ -1,6 +1,7 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Processes;
+using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.Storage.Block.Hosting;
 
@@ -8,6 +9,10 @@ namespace OvirtSpm.Storage.Block.Hosting;
 sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 {
     public bool Covers(HostRecord host) => host.Url.Length > 0 && agents.Has(host.Name);
+
+    public bool IsConfigured => agents.Hosts is not [] || agents.Has(FenceAgents.DefaultFile);
+
+    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) => [.. agents.LevelsOf(host.Name).Select(level => new Level(level))];
 
     /// <inheritdoc cref="Coordination.Hosts.DiskClaims.WhyUnusable"/>
     public string? WhyUnusable(HostRecord host)
@@ -45,9 +50,9 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
         }
     }
 
-    public async Task<HostSwitch> ReachAsync(HostRecord host)
+    public async Task<HostSwitch> ReachAsync(HostRecord host, IReadOnlyCollection<int> wrongLevels)
     {
-        var (level, powered, passedOver) = await agents.ReachAsync(host.Name);
+        var (level, powered, passedOver) = await agents.ReachAsync(host.Name, wrongLevels);
         return new HostSwitch(WasOff: powered is [], () => SwitchOffAsync(host, level), () => FenceLevel.SwitchOnAsync(powered))
         {
             Detour = passedOver is null ? null : $"Fence level {level.Number} was used, because {passedOver}",
@@ -62,5 +67,29 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
         {
             throw Refusal.Conflict($"the fence agent of '{host.Name}' reported success, but its status says that the host is still on.");
         }
+    }
+
+    sealed class Level(FenceLevel level) : IPowerLevel
+    {
+        public int Number => level.Number;
+
+        public string ReadSettings()
+        {
+            level.RequireUsable();
+            return string.Join("\n\n", level.Agents.Select(agent => agent.ReadSettings()));
+        }
+
+        public async Task<bool> ReportsPowerAsync()
+        {
+            await level.RequirePowerAgentsAsync();
+            return level.Agents.All(agent => agent.ReportsPower());
+        }
+
+        public async Task<PowerState> ReadStateAsync() => (await level.FindPoweredAsync()).Count switch
+        {
+            0 => PowerState.Off,
+            var powered when powered < level.Agents.Count => PowerState.PartlyOn,
+            _ => PowerState.On,
+        };
     }
 }

@@ -5,6 +5,7 @@ using OvirtSpm.Node.Hosting;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Domain.Paths;
+using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Terms;
@@ -32,6 +33,9 @@ sealed class VolumeGroupHost(
 
     /// <summary>Powers other hosts off and on; null if fencing is not available.</summary>
     public IHostFence? Power { get; init; }
+
+    /// <inheritdoc cref="Power"/>
+    public OffWatch? OffWatch { get; init; }
 
     public DiskClaims Claims { get; init; } = DiskClaims.WithoutFencing;
 
@@ -64,6 +68,7 @@ sealed class VolumeGroupHost(
     public IEnumerable<WarningReply> Warnings =>
     [
         .. FenceWarnings,
+        .. OffWatch?.Warnings ?? [],
         .. domain.Devices.Missing().Select(device => new WarningReply(
             WarningReply.Bad, $"{device} of the domain is not visible to this host: volumes stored on it cannot be used here, "
                 + "and no space is allocated on it")),
@@ -108,7 +113,7 @@ sealed class VolumeGroupHost(
 
     public ILeadingPool PoolOf(ITerm term) =>
         new BlockStoragePool(
-            (SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync)
+            (SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync, OffWatch)
         {
             Claims = Claims,
         };

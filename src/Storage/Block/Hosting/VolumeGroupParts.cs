@@ -14,6 +14,7 @@ using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain.Encryption;
 using OvirtSpm.Storage.Block.Domain.Paths;
 using OvirtSpm.Storage.Block.Kernel;
+using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Storage.Block.Hosting;
@@ -37,6 +38,7 @@ static class VolumeGroupParts
         var viewers = new MemberClients(ViewLimit, node.Peers.Members, options.InsecureListen);
         var probes = new MemberClients(ViewLimit, node.Peers.Members?.WithExpired, options.InsecureListen);
         var power = new PowerFence(ThisHost.FenceAgents(options.FenceDirectory), probes);
+        var off = new OffWatch(domain, membership, power, node.Leader, ThisHost.BootClock, log);
         var fences = new FenceRequests(
             domain, membership, node.Leader, (url, request) => members.At(url).AskAsync(request), ThisHost.BootClock, log);
         var maps = new ActivationMaps(domain, identity.HostId, identity.MapOwner)
@@ -88,14 +90,14 @@ static class VolumeGroupParts
             domain, membership, maps, activator, guests, growth, imager, ThisHost.BootClock, ThisHost.Choice,
             Counters(node, domain, space), log)
         {
-            Paths = paths, Crypt = crypt, Power = power,
-            Claims = new(fences.TryAsync) { CanFence = power.Covers, WhyUnusable = power.WhyUnusable },
+            Paths = paths, Crypt = crypt, Power = power, OffWatch = off,
+            Claims = new(fences.TryAsync) { CanFence = power.Covers, WhyUnusable = power.WhyUnusable, IsOff = off.IsOff },
             Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
         };
         return new KindParts(volumes, guests, growth.Refusals)
         {
             Space = space,
-            Background = [paths.RunAsync, crypt.RunAsync, metadata.RunAsync],
+            Background = [paths.RunAsync, crypt.RunAsync, metadata.RunAsync, off.RunAsync],
             WarmUpCommit = CommitWarmup.RunAsync, MustRestart = devices.Replaced,
             DataPath = dataPath.Describe(), Delegated = new DelegatedLun(domain, maps, () => membership.Generation, imager),
             Guard = () => GuardHolds(options, domain, activator, log),

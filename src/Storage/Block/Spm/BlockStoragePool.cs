@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.Storage.Block.Spm.Garbage;
 using OvirtSpm.Storage.Block.Spm.Images;
@@ -11,7 +12,7 @@ using OvirtSpm.VolumeOps.Terms;
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>The SPM's request handlers for a pool on a volume group. An instance lasts for one term.</summary>
-sealed class BlockStoragePool : LeadingPool
+sealed class BlockStoragePool : LeadingPool, IInterimPool
 {
     static readonly TimeSpan WarningsLast = TimeSpan.FromSeconds(3);
 
@@ -29,6 +30,9 @@ sealed class BlockStoragePool : LeadingPool
     readonly DiskRemoval disks;
     readonly HostFencing fencing;
     readonly FencedRenewals fencedRenewals;
+    readonly OffWatch? offWatch;
+    readonly StoppedHosts? stoppedHosts;
+    readonly DeadHost deadHost;
     readonly ILogger log;
     readonly TimeProvider clock;
     readonly SemaphoreSlim changingDevices = new(1);
@@ -37,7 +41,7 @@ sealed class BlockStoragePool : LeadingPool
 
     public BlockStoragePool(
         SpmTerm term, ActivationMaps maps, Membership membership, IVolumeImager imager, IChoice choice, TimeProvider clock,
-        PoolCounters counters, ILogger log, IHostFence? power = null, AskForView? askForView = null)
+        PoolCounters counters, ILogger log, IHostFence? power = null, AskForView? askForView = null, OffWatch? offWatch = null)
         : base(term.Journal, term.Domain, term.Fence, clock)
     {
         (this.term, this.maps, this.membership, this.counters, this.clock, this.log) = (term, maps, membership, counters, clock, log);
@@ -65,7 +69,9 @@ sealed class BlockStoragePool : LeadingPool
         ];
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
-        fencing = new HostFencing(term, membership, power, counters, clock);
+        fencing = new HostFencing(term, membership, power, this.offWatch = offWatch, counters, clock);
+        deadHost = new(term, membership, log, power);
+        stoppedHosts = power is null ? null : new StoppedHosts(term.Domain, membership, power, clock);
         fencedRenewals = new FencedRenewals(term, membership, askForView);
         var voided = new VoidEntries(term, membership);
         var hosts = new HostRemoval(membership, term.Fence, voided.HasOthersAsync) { ClearEntries = voided.ClearAsync };
@@ -103,14 +109,18 @@ sealed class BlockStoragePool : LeadingPool
         .. VolumeWarnings.Ranked(Fragmentation.Warnings(view)),
         .. VolumeWarnings.Ranked(fencing.Warnings, ProblemCode.FencingFailed),
         .. fencedRenewals.Warnings,
+        .. stoppedHosts?.Warnings ?? [],
         .. VolumeWarnings.Ranked(BlockedOperations, ProblemCode.TaskStuck),
     ];
 
-    public override Task TendAsync() => fencedRenewals.CheckAsync();
+    public override Task TendAsync() => Task.WhenAll(fencedRenewals.CheckAsync(), stoppedHosts?.CheckAsync() ?? Task.CompletedTask);
+
+    public Task EndInterimIfOffAsync() => term.Fence.Deposed is { } deposed && offWatch?.IsOff(deposed) == true
+        ? fencing.FenceAsync(new() { Host = $"{deposed}" }, needsProof: true) : Task.CompletedTask;
 
     public override async Task<ConfirmDeadReply> ConfirmDeadAsync(IReadOnlyList<KnownHost> hosts, string name)
     {
-        var reply = await new DeadHost(term, membership, log).ConfirmAsync(hosts, name);
+        var reply = await deadHost.ConfirmAsync(hosts, name);
         await fencing.ClearAttemptsAsync(reply.HostId);
         return reply;
     }

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Leases.HostId;
+using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
@@ -8,7 +10,7 @@ namespace OvirtSpm.Storage.Block.Spm;
 /// operator or verified fencing can rule that out. The operator must therefore give the host's name, and the action is logged. If the node
 /// does return, it rereads its map and stops serving the volumes whose entries are gone.
 /// </remarks>
-sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
+sealed class DeadHost(SpmTerm term, Membership membership, ILogger log, IHostFence? power = null)
 {
     /// <param name="hosts">The hosts that match the operator's request; there must be exactly one.</param>
     public async Task<ConfirmDeadReply> ConfirmAsync(IReadOnlyList<KnownHost> hosts, string name)
@@ -20,7 +22,9 @@ sealed class DeadHost(SpmTerm term, Membership membership, ILogger log)
         {
             throw Refusal.NotFound($"host id {host.Id} was never used in this pool, so it blocks nothing. 'spm host list' shows the hosts.");
         }
-        new DeadHostCheck(membership).Check(host, name);
+        var hasLeft = host is { State: HostState.Free, Record: { Url: [_, ..] } record }
+            && power is not null && await power.ProbeAsync(record) == HostSign.Silent;
+        new DeadHostCheck(membership).Check(host, name, hasLeft);
         if (!membership.TryLockOther(host.Id))
         {
             throw Refusal.Conflict(

@@ -1,12 +1,16 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Leases.HostId;
+using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
 /// <summary>R38 to R40: powers a host off, and then records that its activations are void.</summary>
 /// <param name="power">Null where no host can be fenced.</param>
-sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power, PoolCounters counters, TimeProvider clock)
+sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power, OffWatch? watch, PoolCounters counters, TimeProvider clock)
 {
+    const string FoundOff =
+        "The host was found off, and the pool does not switch such a host on. If it is suspended, boot it anew instead of resuming it";
+
     /// <summary>One attempt at a time on each host id. An agent that hangs delays no other host.</summary>
     readonly ConcurrentDictionary<int, SemaphoreSlim> gates = [];
 
@@ -28,7 +32,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         .Concat(unreachable.OrderBy(host => host.Key).Select(host => new FenceAttempts(host.Key, host.Value, 0)))
         .DistinctBy(tried => (tried.Host, tried.Generation));
 
-    public async Task<FenceHostReply> FenceAsync(FenceHostRequest request)
+    /// <param name="needsProof">R37: no agent is run.</param>
+    public async Task<FenceHostReply> FenceAsync(FenceHostRequest request, bool needsProof = false)
     {
         var id = (await FindAsync(request.Host)).Id;
         var gate = gates.GetOrAdd(id, _ => new SemaphoreSlim(1));
@@ -50,6 +55,14 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             {
                 throw Refusal.NotFound($"the SPM, '{membership.Identity.Name}', has no fence agent for {host}. Configure one on every "
                     + $"host, or power that host off yourself and run 'spm host confirm-dead {Shell.Word(host.Name)}'.");
+            }
+            if (!request.Force && watch is not null && await watch.ProvenBootsAsync(id) is { } boots)
+            {
+                return await ReleaseProvenAsync(host, boots);
+            }
+            if (needsProof)
+            {
+                throw Refusal.Conflict($"{host} is not fenced: it is not proven to be off.");
             }
             if (!request.Force)
             {
@@ -122,7 +135,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     {
         try
         {
-            var found = await fence.ReachAsync(host.Record!);
+            var found = await fence.ReachAsync(host.Record!, isForced || watch is null ? [] : watch.WrongLevelsOf(host.Record!));
             unreachable.TryRemove(host.Id, out _);
             return found;
         }
@@ -174,6 +187,24 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
+    /// <summary>R59: switches nothing, and counts no attempt.</summary>
+    async Task<FenceHostReply> ReleaseProvenAsync(KnownHost host, IReadOnlyList<string> boots)
+    {
+        var volumes = (await StoredActivations.ReadAsync(term.Domain, host.Id)).Active().Count();
+        await CommitAsync(host, boots);
+        unreachable.TryRemove(host.Id, out _);
+        counters.Fenced(true, $"{host} was fenced; volumes released: {volumes}. {FoundOff}");
+        await term.Domain.ReadMetadataAsync();
+        return new FenceHostReply(host.Id, host.Name, volumes) { Problem = FoundOff };
+    }
+
+    Task CommitAsync(KnownHost host, IReadOnlyList<string> boots) =>
+        term.CommitAsync($"fence host id {host.Id}", $"{host} is off, but its volumes were not released", draft =>
+        {
+            var earlierBoots = FencedBoot.In(draft.Tags).Where(old => old.Host == host.Id).Select(old => old.Tag);
+            return draft.ReplaceVgTags([.. earlierBoots, .. AttemptTags(draft.Tags, host.Id)], [.. boots]);
+        });
+
     async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence, HostSwitch found)
     {
         FenceHostReply reply;
@@ -196,9 +227,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence, HostSwitch found)
     {
         // R39, H1: read the map before the power-off, so that every boot found in it has ended afterwards.
-        var (record, map) = (host.Record!, await StoredActivations.ReadAsync(term.Domain, host.Id));
-        var boots = map.ForeignOwners(default).Where(owner => owner.MachineId == record.MachineId).Select(owner => owner.BootId)
-            .Append(record.BootId).Distinct().Select(boot => new FencedBoot(host.Id, boot).Tag).ToList();
+        var map = await StoredActivations.ReadAsync(term.Domain, host.Id);
+        var boots = FencedBoots.TagsOf(host.Record!, map);
         // Record the attempt first, because a misconfigured agent may power off the SPM itself. The commit also confirms the term.
         await RecordAttemptsAsync(host, AttemptsOn(host) + 1);
         Refusal? failure = null;
@@ -207,11 +237,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             await found.OffAsync();
             await RefuseSignsOfLifeAsync(host, fence);
-            await term.CommitAsync($"fence host id {host.Id}", $"{host} was powered off, but its volumes were not released", draft =>
-            {
-                var earlierBoots = FencedBoot.In(draft.Tags).Where(old => old.Host == host.Id).Select(old => old.Tag);
-                return draft.ReplaceVgTags([.. earlierBoots, .. AttemptTags(draft.Tags, host.Id)], boots);
-            });
+            await CommitAsync(host, boots);
         }
         catch (Refusal failed)
         {
@@ -236,8 +262,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         if (found.WasOff)
         {
             // R39: agents also call a suspended machine "off", and 'on' would resume the very boot that was fenced.
-            return "The host was found off, and the pool does not switch such a host on. If it is suspended, boot it anew instead of "
-                + "resuming it";
+            return FoundOff;
         }
         try
         {
@@ -257,7 +282,8 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         var before = await keeper.PeekAsync(host.Id);
         var silence = (before?.OwnerGeneration, before?.Timestamp) == (host.View.Generation, host.View.Timestamp)
             ? Now - host.View.Since : TimeSpan.Zero;
-        await Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
+        var pause = Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
+        await Task.WhenAll(pause, AwaitLastWritesAsync(host));
         var sign = await fence.ProbeAsync(host.Record!) != HostSign.Silent
             ? $"its machine still answers at {membership.Identity.Show(host.Record!.Url)}"
             : before is null || await keeper.PeekAsync(host.Id) != before ? "its host id has changed since, or cannot be read" : null;
@@ -265,6 +291,23 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             await RecordAttemptsAsync(host, FenceAttempts.Limit);
             throw Refusal.Conflict($"the fence agent reports that {host} is off, but {sign}. Check which machine the agent controls.");
+        }
+    }
+
+    /// <summary>R59: lets the writes land that had left the host. Storage that stays slow must not keep its guests down for good.</summary>
+    async Task AwaitLastWritesAsync(KnownHost host)
+    {
+        var (time, offAt) = (new PromptTime(), Now);
+        while (Now - offAt < LeaseTiming.ExpiryOf(Timeout(host)))
+        {
+            var askedAt = Now;
+            var sector = await membership.Keeper!.PeekAsync(host.Id);
+            time.NoteRead(askedAt, Now, isSound: sector is not null);
+            if (time.After(offAt) >= OffProof.SettleTime(Timeout(host)))
+            {
+                return;
+            }
+            await Pause.ForAsync(LeaseTiming.RenewalPause, clock, CancellationToken.None);
         }
     }
 

@@ -1,4 +1,4 @@
-namespace OvirtSpm.Storage.Block.Spm;
+namespace OvirtSpm.Storage.Block.Power;
 
 /// <summary>A host's power switch that has just answered. Its actions throw a <see cref="Refusal"/> unless they are confirmed.</summary>
 /// <param name="WasOff">Whether it reported that the host has no power.</param>

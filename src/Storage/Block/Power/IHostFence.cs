@@ -1,4 +1,4 @@
-namespace OvirtSpm.Storage.Block.Spm;
+namespace OvirtSpm.Storage.Block.Power;
 
 /// <summary>The result of probing a host's network address.</summary>
 enum HostSign
@@ -18,9 +18,15 @@ interface IHostFence
     /// <summary>Whether fencing is configured for the given host.</summary>
     bool Covers(HostRecord host);
 
+    /// <summary>Whether fencing is configured for any host. The others are then expected to have it for this one.</summary>
+    bool IsConfigured { get; }
+
+    IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host);
+
     Task<HostSign> ProbeAsync(HostRecord host);
 
     /// <summary>Finds a switch that reports the host's power state, and does not change that state.</summary>
+    /// <param name="wrongLevels">R60: these are passed over.</param>
     /// <exception cref="Refusal">No switch answers, or none can fence the host safely.</exception>
-    Task<HostSwitch> ReachAsync(HostRecord host);
+    Task<HostSwitch> ReachAsync(HostRecord host, IReadOnlyCollection<int> wrongLevels);
 }

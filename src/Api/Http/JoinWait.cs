@@ -1,0 +1,55 @@
+using Microsoft.AspNetCore.Http;
+
+namespace OvirtSpm.Api.Http;
+
+/// <summary>Holds a change that a starting node has had to refuse, and runs it again once the node has joined its pool.</summary>
+/// <remarks>A node that has never had its host id cannot have carried out any part of that change.</remarks>
+static class JoinWait
+{
+    static readonly TimeSpan Limit = TimeSpan.FromSeconds(90), Election = TimeSpan.FromSeconds(5), Poll = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>libvirt's hook and other nodes have limits of their own, and a guest's stop must not wait.</summary>
+    static readonly string[] Immediate = ["/libvirt/hook", "/definition-steps", "/stop", "/deactivate"];
+
+    public static async Task RunAsync(INodeService node, TimeProvider clock, HttpContext context, RequestDelegate next)
+    {
+        if (!node.IsJoining || !MayWait(context))
+        {
+            await next(context);
+            return;
+        }
+        try
+        {
+            await next(context);
+        }
+        catch (Refusal early) when (early.Code is RefusalCode.Unavailable or RefusalCode.NotLeader && !context.Response.HasStarted
+            && node.IsJoining)
+        {
+            if (!await AwaitAsync(() => !node.IsJoining, Limit))
+            {
+                throw;
+            }
+            await AwaitAsync(() => node.Status().LeaderUrl is not null, Election);
+            context.Request.Body.Position = 0;
+            await next(context);
+        }
+
+        async Task<bool> AwaitAsync(Func<bool> holds, TimeSpan limit)
+        {
+            for (var began = clock.GetTimestamp(); !holds() && clock.GetElapsedTime(began) < limit;)
+            {
+                await Task.Delay(Poll, clock, context.RequestAborted);
+            }
+            return holds();
+        }
+    }
+
+    static bool MayWait(HttpContext context)
+    {
+        var request = context.Request;
+        var isDetach = HttpMethods.IsDelete(request.Method) && request.Path.StartsWithSegments("/v1/attachments", StringComparison.Ordinal);
+        var isImmediate = isDetach || Array.Exists(Immediate, end => request.Path.Value!.EndsWith(end, StringComparison.Ordinal));
+        // Only a body of disk data is not kept.
+        return !HttpMethods.IsGet(request.Method) && !isImmediate && request.Body.CanSeek && Access.CallerOf(context)?.Role != Role.Member;
+    }
+}

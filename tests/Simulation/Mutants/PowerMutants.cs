@@ -1,0 +1,36 @@
+namespace OvirtSpm.Simulation.Mutants;
+
+/// <summary>Changes of the product that break R58 to R62.</summary>
+internal static class PowerMutants
+{
+    public static IReadOnlyList<Mutant> All { get; } =
+    [
+        OfProof("promise-assumed", "R58: every host is taken to beat", "Power/WatchedHost.cs",
+            "beatingGeneration == Record.Generation", "beatingGeneration <= Record.Generation"),
+        OfProof("short-silence", "R58: a host is silent before its renewal has had T", "Power/OffProof.cs",
+            "LeaseTiming.BeatWatchTime(ioTimeout)", "Slack"),
+        OfProof("stall-counted", "R58: the time of a stall counts", "Power/PromptTime.cs",
+            "isPrompt ? since : answeredAt, askedAt", "isPrompt || readAt is not null ? since : answeredAt, askedAt"),
+        OfProof("writes-not-awaited", "R59: the last writes get no time to land", "Power/OffProof.cs", "ioTimeout / 2", "ioTimeout / 200"),
+        OfProof("boots-read-last", "R59: the boots are read after the agent's report", "Spm/HostFencing.cs",
+            "return await ReleaseProvenAsync(host, boots);",
+            "var map = await StoredActivations.ReadAsync(term.Domain, id); "
+                + "return await ReleaseProvenAsync(host, FencedBoots.TagsOf((await FindAsync($\"{id}\")).Record!, map));"),
+        OfProof("stopped-host-proven", "R59: a host whose node is stopped is proven off", "Power/OffWatch.cs",
+            "sector.Timestamp == 0 || ", ""),
+        OfProof("level-not-witnessed", "R60: every level that answers gives a proof", "Power/LevelWitness.cs",
+            "(false, now + (IsWrong", "(true, now + (IsWrong"),
+        OfProof("witness-outlasts-edit", "R60: a witness holds for other content of the files", "Power/OffWatch.cs",
+            " || !IsCurrent(record, witness)", ""),
+        OfJoin("released-id-not-awaited", "R62: a node skips the wait for a host id that it has released",
+            "IsRenewal(now) || seen is { Timestamp: 0, OwnerGeneration: > 0 } && seen.Resource.Matches(hostName) ?"),
+        OfJoin("unused-id-not-awaited", "R62: a first join skips the wait", "IsRenewal(now) || seen!.OwnerGeneration == 0 ?"),
+        OfJoin("restart-without-window", "R62: a restart skips the wait however late it is", "IsRenewal(now) || continuesAfterRestart ?"),
+    ];
+
+    private static Mutant OfProof(string name, string rule, string file, string old, string broken) =>
+        new(name, rule, "src/Storage/Block", file, old, broken) { FoundBy = "PowerCutTests" };
+
+    private static Mutant OfJoin(string name, string rule, string broken) =>
+        new(name, rule, "src/Leases", "HostId/HostIdJoin.cs", "IsRenewal(now) ?", broken) { FoundBy = "HostIdRaceTests" };
+}
