@@ -56,9 +56,12 @@ public sealed class AutomaticRestartTests
         await guest.RunsOnAsync(rack.A);
         await rack.A.DoAsync(next is null ? "true" : "spm volume create data --size 8M --domain next; spm guest attach vm data");
         rack.SetFlag("hosta/broken");
+        await (kind == "block" ? rack.WitnessedAsync(rack.A) : Task.CompletedTask);
 
         await FailOverAsync(guest, rack.A, rack.B, "first");
 
+        // R59: each domain's SPM has its own proof.
+        Assert.DoesNotContain("off hosta", rack.AgentActions);
         Assert.Equal(next is not null, (await rack.B.DoAsync("virsh domblklist vm")).Contains("vdb"));
         await guest.VerifyAsync(rack.B, stops: 2);
     }

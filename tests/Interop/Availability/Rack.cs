@@ -57,6 +57,16 @@ sealed class Rack : IAsyncDisposable
         }
     }
 
+    /// <summary>What the fence agents were asked, such as <c>status hosta</c>.</summary>
+    public string[] AgentActions => File.Exists($"{Folder}/actions") ? File.ReadAllLines($"{Folder}/actions") : [];
+
+    /// <summary>R58, R60: waits until a host beats, and the other one has had the time to read that and to ask its agent.</summary>
+    public async Task WitnessedAsync(RackHost host)
+    {
+        await UntilAsync($"{host.Name} is witnessed", () => Task.FromResult(AgentActions.Contains($"status {host.Name}")));
+        await Task.Delay(TimeSpan.FromSeconds(15));
+    }
+
     public void SetFlag(string file, bool isSet = true)
     {
         File.WriteAllText($"{Folder}/{file}", "");

@@ -3,7 +3,7 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Availability;
 
-/// <summary>Measures, with the default timeouts, how long a guest is down after its host has lost power.</summary>
+/// <summary>Measures, with the default timeouts, how long a guest is down after its host has lost power. The agent needs 2 s.</summary>
 [Trait("suite", "libvirt")]
 public sealed class RestartTimeTests
 {
@@ -34,6 +34,8 @@ public sealed class RestartTimeTests
         {
             guests.Add(await CountingGuest.CreateAsync(rack, name, then: $"spm guest register {name} --restart on; virsh start {name}"));
         }
+        rack.SetFlag("slow");
+        await rack.WitnessedAsync(rack.A);
         rack.SetFlag("hosta/broken");
         var watch = Stopwatch.StartNew();
 
@@ -55,6 +57,7 @@ public sealed class RestartTimeTests
     {
         var agent = usesPacemaker ? "fence_pacemaker" : "fence_rack";
         await using var rack = await Rack.StartAsync(agent, options, restarts: !usesPacemaker, kind: kind);
+        rack.SetFlag("slow");
         var guest = await CountingGuest.CreateAsync(rack);
         var (victim, other, seconds) = (rack.A, rack.B, new List<int>());
         await (usesPacemaker ? rack.ManageAsync(guest) : Task.CompletedTask);

@@ -40,13 +40,15 @@ switch() {
 serve() { exec unshare -n "$self" switch >"$RACK/switch.log" 2>&1; }
 
 # The power agent. With the file 'lies', it only claims a power-off. With 'late', the host reboots, and the reply waits for its removal.
-# With 'dead-controller', it answers only as the agent of an outlet.
+# With 'dead-controller', it answers only as the agent of an outlet. With 'slow', each action takes 2 s.
 agent() {
     local name value action=metadata host='' outlet=''
     while IFS='=' read -r name value; do
         case $name in action) action=$value ;; port | plug) host=$value ;; outlet) outlet=$value ;; esac
     done
     [[ ! -e $RACK/dead-controller || -n $outlet || $action == metadata ]] || exit 1
+    [[ ! -e $RACK/slow || $action == metadata ]] || sleep 2
+    echo "$action $host" >>"$RACK/actions"
     case $action in
         on) rm -f "$RACK/$host/claimed"; power "$host" on ;;
         off)
@@ -111,20 +113,20 @@ boot_systemd() {
         '[Service]' 'ExecStart=/bin/touch /run/booted'
     unit libvirtd.service '[Service]' Type=notify KillMode=process 'ExecStart=/usr/sbin/libvirtd --listen'
     unit libvirt-guests.service After=libvirtd.service '[Service]' Type=oneshot RemainAfterExit=yes TimeoutStopSec=0 \
-        "EnvironmentFile=-$RACK/libvirt-guests" "ExecStart=$guests start" "ExecStop=$guests stop"
+        "ExecStart=$guests start" "ExecStop=$guests stop"
     sed '/^# What the sandbox allows/,$d; /^OOMScore/d; s,^ExecStart=.*,ExecStart=/usr/local/bin/spm node,' \
         "${self%/tests/*}/packaging/spm-node.service" >$units/spm-node.service
     echo StandardOutput=append:/var/log/node.log >>$units/spm-node.service
     printf '%s\n' '[Manager]' "DefaultEnvironment=$(env | grep -E '^(SPM|RACK|LIBVIRT_)' | xargs)" DefaultTimeoutStartSec=5min \
         DefaultStandardOutput=append:/var/log/boot.log >/etc/systemd/system.conf
-    rm -f /etc/default/libvirt-guests /etc/hostname
+    rm -f /etc/hostname; ln -sf "$RACK/libvirt-guests" /etc/default
     mount -t cgroup2 none /sys/fs/cgroup; mkdir -p "$group"; echo 0 >"$group/cgroup.procs"; umount /sys/fs/cgroup
     exec unshare --cgroup env container=rack SYSTEMD_UNIT_PATH=$units SYSTEMD_GENERATOR_PATH=/run/none bash -c \
         'mount -t cgroup2 none /sys/fs/cgroup; exec /lib/systemd/systemd --log-target=null'
 }
 
 nodes() {
-    spm node >>/var/log/node.log 2>&1 </dev/null & echo $! >/run/node.pid
+    setsid spm node >>/var/log/node.log 2>&1 </dev/null & echo $! >/run/node.pid
     [[ -e $RACK/next ]] || return 0
     spm gateway >>/var/log/gateway.log 2>&1 </dev/null &
     spm node --config /etc/spm/domains/next.json >>/var/log/node.log 2>&1 </dev/null &
