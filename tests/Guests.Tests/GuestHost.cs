@@ -349,7 +349,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
                     _ => Task.CompletedTask,
                 });
             }
-            catch (Refusal later)
+            catch (Exception later) when (later is Refusal or IOException)
             {
                 world.Trace($"host {id}: {later.Message}");
             }
