@@ -183,6 +183,7 @@ create() {
 # A node that was powered off leaves the directory of its disks' paths immutable.
 remove() {
     find "$RACK" -type d -name disks -exec chattr -i {} + 2>/dev/null || true
+    # shellcheck disable=SC2016 # the inner shell expands it
     [[ ! -e $RACK/systemd ]] ||
         unshare -m sh -c 'mount -t cgroup2 none "$RACK/cgroup" && find "$RACK/cgroup/${RACK##*/}"-host? -type d -delete' || true
     rm -rf "$RACK"
