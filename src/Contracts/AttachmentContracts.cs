@@ -68,6 +68,9 @@ public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = fa
 /// <param name="Live">The running guest has the disk.</param>
 public sealed record PlugDiskReply(string Domain, string Target, bool Live)
 {
+    /// <summary>The guest's own host, if the request was passed on to it.</summary>
+    public string? Host { get; init; }
+
     /// <summary>The bus of the drive that has got a disk.</summary>
     public string? Bus { get; init; }
 

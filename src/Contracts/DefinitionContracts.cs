@@ -37,6 +37,21 @@ public sealed record DefinitionReply(
     /// <summary>True if the SPM keeps it running, and otherwise null.</summary>
     public bool? Restart { get; init; }
 
+    /// <summary>The memory that its definition gives it.</summary>
+    public long? MemoryBytes { get; init; }
+
+    /// <summary>True if that memory is in huge pages, and otherwise null.</summary>
+    public bool? HugePages { get; init; }
+
+    /// <summary>The host from which an evacuation or a restart has taken it.</summary>
+    public string? Home { get; init; }
+
+    /// <summary>A file or device on its host that has data of the guest which the pool lacks.</summary>
+    public string? Outside { get; init; }
+
+    /// <summary>The command that completes an interrupted revert or deletion. The guest cannot start until then.</summary>
+    public string? Unfinished { get; init; }
+
     /// <summary>What the user should know about the request's result.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 

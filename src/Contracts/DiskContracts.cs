@@ -115,7 +115,17 @@ public sealed record DrainLunRequest(string Device) : DiskRequest;
 /// <param name="BeforeBytes">For a compaction: the space that the disk occupied before.</param>
 public sealed record DiskTaskDetails(
     IReadOnlyList<string> Notes, string? Waits = null, IReadOnlyList<DrainedDisk>? Moves = null, int? Left = null,
-    DrainDeviceReply? Lun = null, long? BeforeBytes = null);
+    DrainDeviceReply? Lun = null, long? BeforeBytes = null)
+{
+    /// <summary>For an operation on a whole guest: whether it has changed anything.</summary>
+    public bool? Changed { get; init; }
+
+    /// <summary>For an operation on a whole guest: that guest, or its clone.</summary>
+    public DefinitionReply? Guest { get; init; }
+
+    /// <summary>For the snapshot of a running guest: how it was paused and frozen.</summary>
+    public GuestProgress? Instant { get; init; }
+}
 
 /// <param name="Error">Why the disk has not moved; null if it has.</param>
 public sealed record DrainedDisk(string Volume, string? Alias, string To, string? Error);

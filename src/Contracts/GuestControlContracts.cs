@@ -8,7 +8,12 @@ public static class DownCause
 
 /// <param name="Force">Starts the guest although its newest data is outside the pool, and so gives that data up.</param>
 /// <param name="OnlyIfWanted">Refuses a guest that was stopped on purpose.</param>
-public sealed record StartGuestRequest(bool Force = false, bool OnlyIfWanted = false);
+/// <param name="Anywhere">Starts it on its own host or, if that cannot take it, on the one with the most free memory.</param>
+public sealed record StartGuestRequest(bool Force = false, bool OnlyIfWanted = false, bool? Anywhere = null)
+{
+    /// <summary>H24: the caller is not an admin, so the host must admit the guest as for a restart.</summary>
+    internal bool NeedsAdmission { get; init; }
+}
 
 /// <param name="Force">Cuts the guest's power, instead of pressing its power button.</param>
 public sealed record StopGuestRequest(bool Force = false);
@@ -23,6 +28,9 @@ public sealed record GuestSettingsRequest(
     bool? Restart = null, bool? Autostart = null, int? Order = null, IReadOnlyList<string>? Hosts = null, bool RemovesOrder = false)
 {
     public const int HighestOrder = 9999;
+
+    /// <summary>The host from which the guest is evacuated. An empty text removes it.</summary>
+    public string? Home { get; init; }
 }
 
 /// <summary>A node asks a guest's host to carry out the stop that the record wants.</summary>

@@ -24,6 +24,9 @@ public abstract record GuestWork
     /// <summary>The disks to operate on. Null or empty selects all of the guest's writable disks in this pool.</summary>
     public IReadOnlyList<string>? Disks { get; init; }
 
+    /// <summary>H13: this task's part in a snapshot or backup that spans domains. Its client then advances it through its stages.</summary>
+    public InstantRole? Instant { get; init; }
+
     [JsonIgnore]
     public string Kind => GetType().Name.ToLowerInvariant();
 
@@ -57,6 +60,9 @@ public abstract record GuestWork
 
         /// <summary>True if the client reads only the changed blocks of an incremental export. The others may then read as zeros.</summary>
         public bool? ReadsOnlyChanges { get; init; }
+
+        /// <summary>For a follower: its leader has started the server at the socket, and the last of them stops it.</summary>
+        public bool? StopsServer { get; init; }
     }
 
     /// <param name="To">The other pool's node on the same host.</param>
@@ -72,6 +78,17 @@ public abstract record GuestWork
     public sealed record Migrate(string? Via = null) : GuestWork;
 }
 
+/// <summary>Both tasks are prepared at stage 1. At stage 2, the leader has paused the guest, and a follower has its instant.</summary>
+public enum InstantRole
+{
+    /// <summary>Freezes and pauses the guest, takes its own instant last, and resumes the guest.</summary>
+    Leader,
+    Follower,
+}
+
+/// <summary>Lets a task go beyond a stage, and waits a few seconds for the next one.</summary>
+public sealed record AdvanceRequest(int Stage);
+
 /// <summary>Details of a task on a running guest.</summary>
 /// <param name="Waits">What the task is waiting for.</param>
 /// <param name="PauseMilliseconds">
@@ -83,6 +100,12 @@ public sealed record GuestProgress(
     string Name, string? Waits = null, double? PauseMilliseconds = null, bool? Frozen = null,
     IReadOnlyList<BackupExport>? Exports = null, string? Remark = null)
 {
+    /// <summary>The last stage that a task with an <see cref="InstantRole"/> has reached.</summary>
+    public int? Stage { get; init; }
+
+    /// <summary>The socket of the NBD server that a leading backup has started. QEMU has only one, so the followers share it.</summary>
+    public string? Socket { get; init; }
+
     /// <summary>Why the guest's file systems were not frozen.</summary>
     public string? WhyNotFrozen { get; init; }
 

@@ -163,6 +163,9 @@ public sealed record HostReply(
     int HostId, string Name, string State, ulong Generation, string? Url, string Role, double? SinceSeconds, string? Watchdog, string? Build,
     int Preference, bool Maintenance, string Kind = "node", bool? Reached = null, string? Tls = null)
 {
+    /// <summary>Only <c>spm host list</c> adds it, for a host with libvirt.</summary>
+    public HostLoadReply? Load { get; init; }
+
     internal bool RequiresTls => Tls == "only";
 
     /// <summary>The host with the address that <see cref="ShownAddress"/> describes.</summary>

@@ -134,7 +134,7 @@ public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequ
 /// </param>
 /// <param name="Source">
 /// A volume whose content, including its backing chain, is copied to the new volume. With a size of 0, the new volume has the source's
-/// size.
+/// size. If the parent is the source's template, only the changes to that are copied.
 /// </param>
 /// <param name="Preallocate">Allocate all space immediately. Raw volumes on a LUN are always preallocated.</param>
 /// <param name="Adopt">File domains only: a file on the SPM's host that is moved into the domain, unchanged, to become the volume.</param>

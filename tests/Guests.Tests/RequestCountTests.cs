@@ -137,6 +137,13 @@ public sealed class RequestCountTests(ITestOutputHelper output)
             Ask(site, new VolumeChange.CreateSnapshot("monday", null) { Volume = "disk1" });
             Assert.Single(world.Await(other.CallAsync(node => node.AskAsync(new ListSnapshotsRequest("disk1")))).Snapshots);
         });
+        Count("a guest's description", () => world.Await(other.CallAsync(async node =>
+        {
+            var guest = (await node.GuestControl!.StepAsync("vm1", new(RecordAction.Read))).Record;
+            await node.GuestControl.LoadAsync("vm1");
+            await node.AskAsync(ListVolumesRequest.WithoutSizes);
+            return await node.AskAsync(new ListSnapshotsRequest(Assert.Single(guest.Drives).Disk));
+        })));
         Count("a deletion", () =>
         {
             foreach (var host in world.Hosts)

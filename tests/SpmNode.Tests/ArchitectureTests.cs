@@ -94,7 +94,7 @@ public partial class ArchitectureTests
     [InlineData("Api", "Web Http Client Tasks Channels")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
-    [InlineData("Workflows", "Context Domains Disks Backups Imports Hosts Ovirt")]
+    [InlineData("Workflows", "Context Domains Disks Backups WholeGuests Imports Hosts Ovirt")]
     // The node and the gateway run the first three, so they cannot use a command or its routing.
     [InlineData("SpmNode", "Settings Gateway Composition Domains Manual Setup GuestCommands Cli")]
     public void A_folder_uses_only_folders_below_it(string project, string folders)

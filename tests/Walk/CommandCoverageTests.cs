@@ -13,7 +13,7 @@ public sealed class CommandCoverageTests
             "health",
             "volume info", "volume check", "volume measure", "backup list", "backup verify", "disk list", "snapshot list", "template list",
             "image info", "image end", "image check", "image map", "metadata check", "lease show", "lease list", "journal show",
-            "task list", "task show", "task wait", "host list", "access list", "guest list", "disk info",
+            "task list", "task show", "task wait", "host list", "access list", "guest list", "disk info", "guest info",
         ],
         ["creates a pool of its own"] =
         [

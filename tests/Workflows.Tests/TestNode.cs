@@ -10,6 +10,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
 using OvirtSpm.Linux;
 using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Workflows.WholeGuests;
 
 namespace OvirtSpm.Workflows.Tests;
 
@@ -43,7 +44,8 @@ sealed class TestNode : INodeService
         Channels = new NodeChannels(this, onOtherHost, memory => SharesMemory ? SharedMemory.TryOpen(memory) : null, TimeProvider.System);
         server = ApiServer.Build(listener, this, settings: new ApiServerOptions
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => Domains), Channels = Channels,
+            Disks = new Workflows.Disks.DiskService(this, Url, () => Domains, new GuestOperations(Url)), Channels = Channels,
+            Guests = new WholeGuestService(this, Url, () => Domains),
         });
     }
 
@@ -89,6 +91,8 @@ sealed class TestNode : INodeService
     public ILibvirtGuests? Libvirt { get; set; }
 
     public IGuestDefinitions? Definitions { get; set; }
+
+    public IGuestCommands? GuestControl { get; set; }
 
     public IBackupAges? Backups { get; set; }
 

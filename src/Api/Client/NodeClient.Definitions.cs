@@ -26,6 +26,22 @@ sealed partial class NodeClient
     public Task<DefinitionReply> SetGuestAsync(string guest, GuestSettingsRequest request) =>
         SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/settings", request);
 
+    public Task<GuestInfoReply> GuestInfoAsync(string guest) => SendAsync<GuestInfoReply>(HttpMethod.Get, Definition(guest));
+
+    public Task<IReadOnlyList<GuestSnapshotReply>> GuestSnapshotsAsync(string guest) =>
+        SendAsync<IReadOnlyList<GuestSnapshotReply>>(HttpMethod.Get, $"{Definition(guest)}/snapshots");
+
+    public Task<RecordStepReply> RecordStepAsync(string guest, RecordStep step) =>
+        SendAsync<RecordStepReply>(HttpMethod.Post, $"{Definition(guest)}/steps", step, once: true);
+
+    /// <param name="guest">A guest whose needs are compared with the host.</param>
+    public Task<HostLoadReply> LoadAsync(string? guest = null) =>
+        SendAsync<HostLoadReply>(HttpMethod.Get, guest is null ? "v1/load" : $"v1/load?guest={Uri.EscapeDataString(guest)}");
+
+    /// <inheritdoc cref="AdvanceRequest"/>
+    public Task<TaskReply> AdvanceAsync(string task, int stage) =>
+        SendAsync<TaskReply>(HttpMethod.Post, $"v1/guest-tasks/{Uri.EscapeDataString(task)}/advance", new AdvanceRequest(stage));
+
     public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) =>
         SendAsync<PowerOffReply>(HttpMethod.Post, $"{Definition(guest)}/power-off", request, once: true);
 
@@ -42,6 +58,6 @@ sealed partial class NodeClient
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) =>
         SendAsync<DefinitionStepReply>(HttpMethod.Put, "v1/definition-steps", step, once: true);
 
-    static string Definition(string guest) => guest.Trim() is { Length: > 0 } name and not ("." or "..")
+    public static string Definition(string guest) => guest.Trim() is { Length: > 0 } name and not ("." or "..")
         ? "v1/definitions/" + Uri.EscapeDataString(name) : throw Refusal.Invalid($"'{guest}' is not the name of a guest.");
 }

@@ -98,8 +98,9 @@ static class ApiServer
         DiskRoutes.Map(app, node, settings.Disks);
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
-        AttachmentRoutes.Map(app, node);
+        AttachmentRoutes.Map(app, node, settings.Guests);
         DefinitionRoutes.Map(app, node);
+        GuestControlRoutes.Map(app, node, settings.Guests);
         RestartRoutes.Map(app, node);
         TransferRoutes.Map(app, node);
         ChannelRoutes.Map(app, node, settings.Channels);

@@ -34,6 +34,8 @@ sealed class ApiServerOptions(
 
     public IDiskService? Disks { get; set; }
 
+    public IWholeGuests? Guests { get; set; }
+
     public IChannels? Channels { get; init; }
 
     public IMembers? Members => members;

@@ -10,7 +10,9 @@ static partial class AttachmentRoutes
 {
     const string Disk = "/v1/attachments/{disk}";
 
-    public static void Map(WebApplication app, INodeService node)
+    static readonly Task<PlugDiskReply?> NotPassedOn = Task.FromResult<PlugDiskReply?>(null);
+
+    public static void Map(WebApplication app, INodeService node, IWholeGuests? guests)
     {
         app.MapMethods(Disk, ["PUT"], Role.Operator, "disk attach '{disk}'",
             (string disk, AttachRequest? request) => Of(node).AttachAsync(disk, request ?? new()));
@@ -27,13 +29,15 @@ static partial class AttachmentRoutes
             async (PlugDiskRequest request, HttpRequest http) =>
             {
                 await ShortPrefixRule.CheckAsync(node, request.Disk, onlyReads: request.ReadOnly || request.Cdrom);
-                return await ApiServer.Audited(node, http, Libvirt().PlugAsync(request));
+                return await (guests?.PassOnAsync(DiskRoutes.Who(http), request) ?? NotPassedOn)
+                    ?? await ApiServer.Audited(node, http, Libvirt().PlugAsync(request));
             });
         app.MapPost("/v1/libvirt/removals", Role.Admin, "guest detach '{domain}' '{disk}'",
             async (UnplugDiskRequest request, HttpRequest http) =>
             {
                 await ShortPrefixRule.CheckAsync(node, request.Disk);
-                return await ApiServer.Audited(node, http, Libvirt().UnplugAsync(request));
+                return await (guests?.PassOnAsync(DiskRoutes.Who(http), request) ?? NotPassedOn)
+                    ?? await ApiServer.Audited(node, http, Libvirt().UnplugAsync(request));
             });
         app.MapPost("/v1/libvirt/imports", Role.Admin, "guest import '{domain}': {step}",
             async (ImportDisksRequest request, HttpRequest http) =>

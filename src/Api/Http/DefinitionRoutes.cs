@@ -11,7 +11,7 @@ interface IGuestDefinitions
     Task<DefinitionStepReply> StepAsync(DefinitionStep step);
 }
 
-/// <summary><c>/v1/definitions</c>. H9: everything but the list requires an admin.</summary>
+/// <summary><c>/v1/definitions</c>. H9: each route here but the list requires an admin.</summary>
 static class DefinitionRoutes
 {
     public const string Guest = "/v1/definitions/{guest}";
@@ -30,7 +30,6 @@ static class DefinitionRoutes
                 ApiServer.Audited(node, http, steps.RegisterAsync(guest, request?.Xml, request?.Restart)));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
             ApiServer.Audited(node, http, steps.UnregisterAsync(guest, force == true)));
-        GuestControlRoutes.Map(app, node);
         // An archive needs a larger BodyLimit than the other requests.
         app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
             (DefinitionStep step, HttpRequest http) => StepAsync(node, Definitions, step, http));

@@ -7,7 +7,7 @@ namespace OvirtSpm.Api.Http;
 /// <summary><c>/v1/disks</c>, <c>/v1/drains</c> and <c>/v1/disk-tasks</c>. Every node serves them without a redirect.</summary>
 static class DiskRoutes
 {
-    const string Disk = "/disks/{disk}";
+    const string Disk = "/disks/{disk}", Guest = "/definitions/{guest}";
 
     static readonly PoolRoute[] changes =
     [
@@ -39,13 +39,25 @@ static class DiskRoutes
             new DeleteDiskRequest(wipe ?? false, discard ?? false) { Disk = disk, Request = request }),
         new(Post, "/drains/domain", Role.Admin, "domain drain to '{to}'", (DrainDomainRequest request) => request),
         new(Post, "/drains/device", Role.Admin, "domain drain-device '{device}'", (DrainLunRequest request) => request),
+        OfGuest(new(Post, $"{Guest}/clones", Role.Admin, "guest clone '{guest}' to '{name}'",
+            (string guest, CloneGuestRequest request) => request with { Disk = guest })),
+        OfGuest(new(Post, $"{Guest}/deletion", Role.Admin, "guest delete '{guest}'",
+            (string guest, DeleteGuestRequest? request) => (request ?? new()) with { Disk = guest })),
+        OfGuest(new(Post, $"{Guest}/snapshots", Role.Operator, "snapshot create of guest '{guest}' '{name}'",
+            (string guest, SnapshotGuestRequest request) => request with { Disk = guest })),
+        OfGuest(new(Post, $"{Guest}/snapshot-deletion", Role.Operator, "snapshot delete of guest '{guest}' '{snapshot}'",
+            (string guest, DeleteGuestSnapshotRequest request) => request with { Disk = guest })),
+        // H9: a revert brings back old XML.
+        OfGuest(new(Post, $"{Guest}/revert", Role.Admin, "snapshot revert of guest '{guest}' '{snapshot}'",
+            (string guest, RevertGuestRequest request) => request with { Disk = guest })),
     ];
+
+    public static Caller Who(HttpRequest http) => Access.CallerOf(http.HttpContext) is { IsAnonymous: false } known
+        ? known with { From = Operators.AddressOf(http.HttpContext) } : Caller.Anonymous;
 
     public static void Map(WebApplication app, INodeService node, IDiskService? service)
     {
         IDiskService Disks() => service ?? throw Refusal.Unsupported("this server has no disk service.");
-        static Caller Who(HttpRequest http) => Access.CallerOf(http.HttpContext) is { IsAnonymous: false } known
-            ? known with { From = Operators.AddressOf(http.HttpContext) } : Caller.Anonymous;
 
         app.MapGet("/v1/disks", Role.Viewer, (HttpRequest http) => Disks().ListAsync(Who(http)));
         app.MapGet($"/v1{Disk}", Role.Viewer, (string disk, HttpRequest http) => Disks().GetAsync(Who(http), disk));
@@ -63,7 +75,9 @@ static class DiskRoutes
             app.MapMethods($"/v1{route.Path}", [route.Method.Method], route.Least, route.What, route.Bind, async (http, request) =>
             {
                 var asked = (DiskRequest)request! with { IsDomainImplied = http.Headers.ContainsKey(DomainPath.ImpliedHeader) };
-                var task = await Disks().RunAsync(Who(http), asked, waits: !TaskRoutes.IsAsync(http));
+                var running = Disks().RunAsync(Who(http), asked, waits: !TaskRoutes.IsAsync(http));
+                // The steps on a guest's record are not events of their own.
+                var task = await (asked is GuestRequest ? ApiServer.Audited(node, http, running) : running);
                 return task.HasEnded ? Results.Ok(task) : Results.Accepted($"/v1/disk-tasks/{task.Task}", task);
             });
         }
@@ -72,4 +86,6 @@ static class DiskRoutes
     public static (HttpMethod Method, string Path, DiskRequest? Body) CallOf(DiskRequest request) =>
         changes.First(route => route.Request == request.GetType() && (request is not ProtectDiskRequest(false) || route.Method == Delete))
             .CallOf(request);
+
+    static PoolRoute OfGuest(PoolRoute route) => route.Sending<GuestRequest>(request => new { Guest = request.Disk });
 }

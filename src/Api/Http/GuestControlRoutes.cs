@@ -20,19 +20,45 @@ interface IGuestCommands : IGuestPeer
     Task<DefinitionReply> StopAsync(string guest, StopGuestRequest request);
 
     Task<DefinitionReply> SetAsync(string guest, GuestSettingsRequest request);
+
+    Task<RecordStepReply> StepAsync(string guest, RecordStep step);
+
+    /// <summary>Whether the guest seems to be registered. No other domain is asked, so one that hangs causes no delay.</summary>
+    Task<bool> IsKnownAsync(string guest);
+
+    /// <param name="guest">A guest whose needs are compared with this host.</param>
+    Task<HostLoadReply> LoadAsync(string? guest);
 }
 
-/// <summary>H9: none of these requests or replies has XML or firmware state, so an operator may stop a guest.</summary>
+/// <summary>H9: only the steps have XML or firmware state, so an operator may start and stop a guest.</summary>
 static class GuestControlRoutes
 {
     const string Guest = DefinitionRoutes.Guest;
 
-    public static void Map(WebApplication app, INodeService node)
+    public static void Map(WebApplication app, INodeService node, IWholeGuests? service)
     {
         IGuestCommands Control() => node.GuestControl ?? throw DefinitionRoutes.NoGuests;
+        IWholeGuests Guests() => service ?? throw DefinitionRoutes.NoGuests;
 
-        app.MapPost($"{Guest}/start", Role.Admin, "guest start '{guest}'", (string guest, StartGuestRequest? request, HttpRequest http) =>
-            ApiServer.Audited(node, http, Control().StartAsync(guest, request ?? new())));
+        app.MapGet(Guest, Role.Viewer, (string guest, HttpRequest http) => Guests().GetAsync(DiskRoutes.Who(http), guest));
+        app.MapGet($"{Guest}/snapshots", Role.Viewer, (string guest, HttpRequest http) =>
+            Guests().SnapshotsAsync(DiskRoutes.Who(http), guest));
+        app.MapGet("/v1/load", Role.Viewer, (string? guest) => Control().LoadAsync(guest));
+        app.MapPost($"{Guest}/start", Role.Operator, "guest start '{guest}'", (string guest, StartGuestRequest? body, HttpRequest http) =>
+        {
+            var asked = Access.Require(http.HttpContext, body is { Force: true } ? Role.Admin : Role.Operator, body ?? new());
+            var caller = DiskRoutes.Who(http);
+            return asked.Anywhere == true ? Guests().StartAnywhereAsync(caller, guest, asked with { Anywhere = null })
+                : ApiServer.Audited(node, http, Control().StartAsync(guest, asked with { NeedsAdmission = caller.Role < Role.Admin }));
+        });
+        app.MapPost($"{Guest}/steps", Role.Admin, "guest {action} '{guest}'", (string guest, RecordStep step, HttpRequest http) =>
+        {
+            if (step.Action is RecordAction.Read or RecordAction.Check)
+            {
+                Audit.Suppress(http.HttpContext);
+            }
+            return Control().StepAsync(guest, step);
+        });
         app.MapPost($"{Guest}/stop", Role.Operator, "guest stop '{guest}'", (string guest, StopGuestRequest? request, HttpRequest http) =>
             ApiServer.Audited(node, http, Control().StopAsync(guest, request ?? new())));
         app.MapPost($"{Guest}/settings", Role.Admin, "guest set '{guest}'", (string guest, GuestSettingsRequest asked, HttpRequest http) =>

@@ -23,6 +23,8 @@ static class GuestTaskRoutes
         app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, "task cancel {task}", (string task, HttpRequest http) =>
             TaskRoutes.Cancelled(node, http, Tasks().Cancel(task)));
         app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, "task finish {task}", (string task) => Tasks().Finish(task));
+        app.MapPost("/v1/guest-tasks/{task}/advance", Role.Operator, "task advance {task}",
+            (string task, AdvanceRequest request) => Tasks().AdvanceAsync(task, request.Stage));
         app.MapPost("/v1/volumes/{volume}/migrate-prepare", Role.Operator, "prepare the migration of '{volume}'",
             (string volume) => Tasks().PrepareMigrationAsync(volume));
         app.MapGet("/v1/backups", Role.Viewer, () => node.Backups?.Ages ?? []);

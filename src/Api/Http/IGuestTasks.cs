@@ -13,6 +13,9 @@ interface IGuestTasks
 
     TaskReply Cancel(string task);
 
+    /// <inheritdoc cref="AdvanceRequest"/>
+    Task<TaskReply> AdvanceAsync(string task, int stage);
+
     /// <summary>Completes a backup after the client has read all of it.</summary>
     TaskReply Finish(string task);
 

@@ -19,7 +19,8 @@ sealed class PoolVersion(Membership membership)
     {
         if (!HasRisen)
         {
-            throw Refusal.Conflict($"{what}, because that needs all hosts of the pool to be upgraded. 'spm health' names the others.");
+            throw Refusal.Conflict($"{what}, because that needs all hosts of the pool to be upgraded. 'spm health' names the others.")
+                .Because(GuestRequest.NotUpgraded);
         }
     }
 

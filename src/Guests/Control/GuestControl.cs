@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Control;
@@ -6,10 +7,23 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Serves <c>spm guest start</c>, <c>stop</c> and <c>set</c>, or passes them to the domain that has the guest's record.</summary>
 sealed class GuestControl(
     LiveHost host, DefinitionStore store, GuestLocator locator, GuestDoubles doubles, GuestStarts starts, GuestShutdown shutdown,
-    GuestSettings settings, LocalDefinitions local, GuestFolder folder) : IGuestCommands
+    GuestSettings settings, GuestRecords records, GuestAdmission admission, LocalDefinitions local, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
-        ServeAsync(guest, own => StartAsync(own, request), node => node.StartGuestAsync(guest, request));
+        ServeAsync(guest, own => StartAsync(own, request),
+            node => (request.NeedsAdmission ? node.For(new Caller(Role.Operator, "an operator")) : node).StartGuestAsync(guest, request));
+
+    public async Task<RecordStepReply> StepAsync(string guest, RecordStep step)
+    {
+        await (step.Action == RecordAction.Read ? Task.CompletedTask : doubles.RequireOneRecordAsync(guest.Trim()));
+        return await ServeAsync(guest, own => records.StepAsync(own, step), node => node.RecordStepAsync(guest, step));
+    }
+
+    public async Task<bool> IsKnownAsync(string guest) => folder.Published.Contains(guest) || await store.FindAsync(guest) is not null
+        || Guid.TryParse(guest, out var uuid) && LibvirtFiles.In(folder.Location, "*.xml").Exists(published => published.Uuid == uuid);
+
+    public Task<HostLoadReply> LoadAsync(string? guest) =>
+        guest is null ? Task.FromResult(admission.Load()) : ServeAsync(guest, admission.LoadForAsync, node => node.LoadAsync(guest));
 
     public async Task<DefinitionReply> StopAsync(string guest, StopGuestRequest request)
     {
@@ -29,8 +43,7 @@ sealed class GuestControl(
     public async Task<DefinitionReply> RereadAsync(string guest) =>
         (await store.FindAsync(guest))?.Describe() ?? throw GuestLocator.NotRegistered(guest);
 
-    async Task<DefinitionReply> ServeAsync(
-        string guest, Func<RegisteredGuest, Task<DefinitionReply>> here, Func<NodeClient, Task<DefinitionReply>> there)
+    async Task<T> ServeAsync<T>(string guest, Func<RegisteredGuest, Task<T>> here, Func<NodeClient, Task<T>> there)
     {
         var found = await locator.FindAsync(guest.Trim()) ?? throw GuestLocator.NotRegistered(guest.Trim());
         if (found.Own is { } own)
@@ -47,6 +60,7 @@ sealed class GuestControl(
         {
             throw Refusal.Conflict($"guest '{guest.Name}' was not started, because it has been stopped in the meantime.");
         }
+        await (request.NeedsAdmission ? admission.RequireAsync(guest) : Task.CompletedTask);
         var (self, notes) = (host.Membership.Identity.Name, new GuestNotes());
         if (AllowedHosts.WhyNot(guest, self) is { } why && !folder.HasProcess(guest.Name))
         {

@@ -69,7 +69,7 @@ sealed class GuestSettings(LiveHost host, DefinitionStore store, GuestFolder fol
         return record with
         {
             StartsAtBoot = request.Autostart ?? record.StartsAtBoot, Order = request.RemovesOrder ? null : request.Order ?? record.Order,
-            Hosts = hosts ?? record.Hosts,
+            Hosts = hosts ?? record.Hosts, Home = request.Home == "" ? null : request.Home ?? record.Home,
         };
     }
 }

@@ -22,6 +22,8 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
     {
         null => throw Refusal.Damaged($"the stored definition of guest '{Name}' is damaged or incomplete. Run 'spm guest register {Word}' "
             + "on the host that ran it last, or unregister it and restore it from a backup."),
+        { Unfinished: { } command } => throw Refusal.Conflict($"guest '{Name}' is being reverted or deleted. If that was interrupted, "
+            + $"repeat '{command}'."),
         { IsRollingBack: true } => throw Refusal.Conflict($"guest '{Name}' is being restored from a backup. If that was interrupted, "
             + "repeat 'spm guest restore' with --in-place."),
         { IsMoving: true } => throw Refusal.Conflict($"the definition of guest '{Name}' is moving to another domain. If that move was "
@@ -39,6 +41,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
             return new(Name, Uuid, Volume.Name, DefinitionReply.Damaged, null, null, []);
         }
         var definition = DomainXml.Parse(record.Xml);
+        var memory = GuestMemory.Of(definition);
         var state = record switch
         {
             { IsMoving: true } => DefinitionReply.Moving,
@@ -50,7 +53,8 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
         {
             Wanted = record.IsWanted() ? DefinitionReply.Running : DefinitionReply.Stopped, Down = record.Down,
             Autostart = record.StartsAtBoot, Restart = RestartMark.IsIn(definition) ? true : null, Order = record.Order,
-            Hosts = AllowedHosts.Of(record, definition),
+            Hosts = AllowedHosts.Of(record, definition), MemoryBytes = memory.Bytes, HugePages = memory.IsHuge ? true : null,
+            Home = record.Home, Outside = record.Outside, Unfinished = record.Unfinished,
         };
     }
 }

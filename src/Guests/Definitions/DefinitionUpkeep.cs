@@ -10,13 +10,14 @@ namespace OvirtSpm.Guests.Definitions;
 /// <summary>The loops that publish each guest's XML on this host, and save the firmware state of those that run here.</summary>
 sealed class DefinitionUpkeep(
     AttachmentService disks, DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, LocalDefinitions local,
-    GuestDoubles doubles, GuestAutostart autostart, GuestFolder folder)
+    GuestDoubles doubles, GuestAutostart autostart, LocalTidying tidying, UnregisteredFirmware unregistered, GuestFolder folder)
 {
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
     const string Doubled = "may exist twice", Completing = "still finds a disk by its name";
     const string Blocked = "cannot be started on this host, nor migrated to it";
     const string Redefined = "is defined on this host without the pool's revision mark, so 'virsh start' is refused";
     const string Leftover = "has a definition on this host that is not the pool's";
+    const string Stays = "keeps a leftover definition on this host";
 
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
 
@@ -26,10 +27,12 @@ sealed class DefinitionUpkeep(
     /// <summary>The guest volumes that had no valid record in the last round.</summary>
     HashSet<Guid> missing = [];
 
-    public IEnumerable<WarningReply> Warnings =>
+    public IEnumerable<WarningReply> Warnings => Problems.Concat(unregistered.Warnings);
+
+    IEnumerable<WarningReply> Problems =>
         from problem in problems
         join guest in store.Seen on problem.Key.Volume equals guest.Volume.Uuid
-        select new WarningReply(problem.Key.What is Edits or Leftover ? WarningReply.Note : WarningReply.Bad, problem.Value)
+        select new WarningReply(problem.Key.What is Edits or Leftover or Stays ? WarningReply.Note : WarningReply.Bad, problem.Value)
         {
             Code = problem.Key.What is Publishing or Blocked ? ProblemCode.GuestUnstartable : ProblemCode.Guest, Guest = guest.Name,
         };
@@ -46,6 +49,7 @@ sealed class DefinitionUpkeep(
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(
         PublishPeriodicallyAsync(stop), disks.EveryAsync("saving registered guests", Tick, SaveAllAsync, stop),
         disks.EveryAsync("checking for edited guests", 5 * Tick, CheckEditsAsync, stop),
+        disks.EveryAsync("checking unregistered guests", 10 * Tick, unregistered.StepAsync, stop),
         disks.EveryAsync("following autostart", 5 * Tick, autostart.StepAsync, stop));
 
     /// <summary>H5: if the XML cannot be rendered, the previous file stays.</summary>
@@ -229,6 +233,8 @@ sealed class DefinitionUpkeep(
         var isElsewhere = guest.Valid.Host is { } last && last != host.Membership.Identity.Name;
         Report(guest, Redefined, isElsewhere ? null : advice);
         Report(guest, Leftover, isElsewhere ? advice : null);
+        await tidying.StepAsync(guest);
+        Report(guest, Stays, tidying.WhyLeftoverStays(guest));
     }
 
     async Task TryAsync(RegisteredGuest guest, string what, Func<Task> job)

@@ -61,6 +61,18 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
         return warnings;
     }
 
+    public void Delete()
+    {
+        if (File.Exists(Nvram))
+        {
+            File.Delete(Nvram);
+        }
+        if (Directory.Exists(Tpm))
+        {
+            Directory.Delete(Tpm, recursive: true);
+        }
+    }
+
     /// <returns>A copy that names its NVRAM file; null if the definition does so already, or has none.</returns>
     public static DomainXml? WithNvramPath(DomainXml domain)
     {

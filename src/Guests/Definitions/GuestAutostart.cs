@@ -26,6 +26,9 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
         }
     }
 
+    /// <summary>Whether the record has the user's last change of libvirt's flag on this host.</summary>
+    public bool HasStoredFlag(RegisteredGuest guest) => !folder.HasAutostart(guest.Name) || HadFlag(guest);
+
     /// <summary>Call this every few seconds.</summary>
     public async Task StepAsync()
     {

@@ -44,11 +44,14 @@ sealed class GuestDefinitions : IGuestDefinitions
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
         (inventory, export) = (new(host, store, sources, others, silence, folder), new(sources, runs, local, gate, folder));
         autostart = new(host, store, runs, local, folder);
-        Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, folder);
+        var tidying = new LocalTidying(host, store, local, registration, autostart, folder);
+        Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, new(host, poolDisks, folder), folder);
         var starts = new GuestStarts(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
-        Control = new(host, store, locator, doubles, starts, shutdown, new(host, store, folder), local, folder);
+        var records = new GuestRecords(host, store, inventory, export, restoration, new(restoration, local, kept, folder), folder);
+        var admission = new GuestAdmission(host, sources, Restarts.Room, Restarts.Fit);
+        Control = new(host, store, locator, doubles, starts, shutdown, new(host, store, folder), records, admission, local, folder);
     }
 
     DefinitionSteps Steps => new(StepAsync);

@@ -50,7 +50,7 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
     }
 
     /// <summary>Whether a definition can use the firmware state of another one.</summary>
-    static bool Fits(DomainXml definition, DomainXml owner) => FirmwareFiles.Of(owner, "").Parts.All(part =>
+    public static bool Fits(DomainXml definition, DomainXml owner) => FirmwareFiles.Of(owner, "").Parts.All(part =>
         FirmwareFiles.Of(definition, "").Parts.Contains(part)
         && !FirmwareOrigin.Of(definition, part).ConflictsWith(FirmwareOrigin.Of(owner, part)));
 

@@ -89,6 +89,9 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
 
     public bool HasManagedSave(string name) => File.Exists($"{Root}/var/lib/libvirt/qemu/save/{name}.save");
 
+    public bool HasLibvirtSnapshots(string name) =>
+        $"{Root}/var/lib/libvirt/qemu/snapshot/{name}" is var path && Directory.Exists(path) && Directory.EnumerateFiles(path).Any();
+
     /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>
     public void RefuseRegistered(DomainXml starting)
     {
@@ -119,4 +122,13 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
     }
 
     public void Delete(string file) => File.Delete(Path.Combine(Location, file));
+
+    /// <summary>Deletes the notes about a guest that does not exist any more.</summary>
+    public void Forget(Guid guest)
+    {
+        foreach (var file in Directory.Exists(Location) ? Directory.GetFiles(Location, $".{guest}.*") : [])
+        {
+            File.Delete(file);
+        }
+    }
 }

@@ -22,6 +22,13 @@ sealed class GuestInventory(
         return [.. guests.OrderBy(guest => guest.Name, StringComparer.Ordinal).Select(guest => Describe(guest, standings[guest.Uuid]))];
     }
 
+    /// <summary>Like the list, but reads no other guest's record.</summary>
+    public async Task<DefinitionReply> DescribeAsync(RegisteredGuest guest)
+    {
+        var site = await silence.SiteOfAsync(await WantedGuest.AmongAsync([guest], host.Node()));
+        return Describe(guest, site.Guests.Select(wanted => GuestStanding.Of(wanted, site)));
+    }
+
     static DefinitionReply Describe(RegisteredGuest guest, IEnumerable<GuestStanding> standings)
     {
         if (guest.Record is not { IsMoving: false } || standings.FirstOrDefault() is not { } standing)

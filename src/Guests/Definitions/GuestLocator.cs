@@ -14,7 +14,8 @@ sealed record GuestLocation(DefinitionReply Guest, RegisteredGuest? Own, string?
 sealed class GuestLocator(DefinitionStore store, OtherDomains others)
 {
     public static Refusal NotRegistered(string guest, bool isDirect = false) => Refusal.NotFound(
-        $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests.");
+        $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests.")
+        .Because(GuestRequest.NotRegistered);
 
     /// <param name="isDirect">Search only this domain.</param>
     public async Task<GuestLocation?> FindAsync(string guest, bool isDirect = false)

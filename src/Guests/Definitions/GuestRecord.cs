@@ -12,7 +12,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// <code>
 ///  0 8B magic "SPMGUEST"    8 32B SHA-256 of all that follows    40 u32 version 1    44 u32 length    48 this record as JSON
 /// </code>
-/// The fields from <see cref="Down"/> to <see cref="Hosts"/> are written only once the pool version has risen (R41).
+/// The fields from <see cref="Down"/> to <see cref="Unfinished"/> are written only once the pool version has risen (R41).
 /// </remarks>
 /// <param name="Xml">The definition, as <see cref="PortableXml"/>.</param>
 /// <param name="Revision">The number of changes to the XML, and its fingerprint.</param>
@@ -57,13 +57,22 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>The hosts that the user has chosen, or an empty list for all; see <see cref="AllowedHosts"/>.</summary>
     public IReadOnlyList<string>? Hosts { get; init; }
 
+    /// <inheritdoc cref="DefinitionReply.Home"/>
+    public string? Home { get; init; }
+
+    /// <summary>H33: oldest first.</summary>
+    public IReadOnlyList<StoredSnapshot>? Snapshots { get; init; }
+
+    /// <summary>The command that completes the revert or deletion for which <see cref="IsRollingBack"/> is set.</summary>
+    public string? Unfinished { get; init; }
+
     /// <summary>H25: the recent attempts to restart the guest, oldest first. Earlier releases drop them, which is harmless.</summary>
     public IReadOnlyList<RestartAttempt>? Restarts { get; init; }
 
     /// <summary>The record is being copied to another domain or rolled back, so it must not change or start a guest.</summary>
     public bool IsMoving { get; init; }
 
-    /// <summary>The guest's disks are being restored from a backup.</summary>
+    /// <summary>The guest's disks are being restored from a backup, reverted or deleted.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRollingBack { get; init; }
 

@@ -22,7 +22,7 @@ sealed class GuestRestoration(
             if (known.Contains(name))
             {
                 throw Refusal.Conflict($"libvirt on this host already has the guest '{name}'. Restore a copy with another --name, or "
-                    + $"remove that guest with {undefine}.");
+                    + $"remove that guest with {undefine}.").Because(VolumeOps.UniqueNames.InUse);
             }
         }
         folder.RefuseSharedNvram(PortableXml.Edit(guest, copy => FirmwareFiles.UseDefaults(copy)));
@@ -53,6 +53,24 @@ sealed class GuestRestoration(
     public async Task<RegisteredGuest> BeginRollbackAsync(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
     {
         var portable = DefinitionOf(guest, archive, new GuestNotes());
+        await RequireStoppedHereAsync(guest);
+        // A damaged record is replaced like any other.
+        var judged = guest.Record ?? await gate.ReviseAsync(null, portable, notes);
+        (judged with { Xml = $"{portable.Root}", Firmware = archive.Firmware.Compress() }).Format();
+        await gate.RequireAcceptedAsync(portable);
+        return await BlockAsync(guest, judged, unfinished: null, notes);
+    }
+
+    /// <summary>Blocks the starts of a stopped guest for a revert or a deletion.</summary>
+    /// <param name="command">The command that completes it.</param>
+    public async Task<RegisteredGuest> BlockAsync(RegisteredGuest guest, string command, GuestNotes notes)
+    {
+        await RequireStoppedHereAsync(guest);
+        return await BlockAsync(guest, guest.Record is { IsRollingBack: true } blocked ? blocked : guest.Valid, command, notes);
+    }
+
+    public async Task RequireStoppedHereAsync(RegisteredGuest guest)
+    {
         if (folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is running on this host. Shut it down first.");
@@ -62,10 +80,10 @@ sealed class GuestRestoration(
             throw Refusal.Conflict($"guest '{guest.Name}' is saved on this host. Start it and shut it down, or discard its memory with "
                 + $"{Advice.DiscardSavedMemory(guest.Name)}.");
         }
-        // A damaged record is replaced like any other.
-        var judged = guest.Record ?? await gate.ReviseAsync(null, portable, notes);
-        (judged with { Xml = $"{portable.Root}", Firmware = archive.Firmware.Compress() }).Format();
-        await gate.RequireAcceptedAsync(portable);
+    }
+
+    async Task<RegisteredGuest> BlockAsync(RegisteredGuest guest, GuestRecord judged, string? unfinished, GuestNotes notes)
+    {
         await runDisks.TakeAsync(judged, []);
         return await store.ChangeAsync(guest, now =>
         {
@@ -73,11 +91,11 @@ sealed class GuestRestoration(
             var record = now.Record is { IsRollingBack: false } ? now.Valid : now.Record ?? judged;
             notes.Kept.Add(kept.Keep(record));
             // The run id identifies this rollback, so that a repeated command recognizes the disks that it has replaced.
-            return record.IsRollingBack ? record
+            return record.IsRollingBack ? record with { Unfinished = unfinished }
                 : record with
                 {
                     IsMoving = true, IsRollingBack = true, IsRunning = false, Down = null, Outside = null, RunDisks = null,
-                    Run = Guid.NewGuid(),
+                    Run = Guid.NewGuid(), Unfinished = unfinished,
                 };
         });
     }
@@ -95,7 +113,7 @@ sealed class GuestRestoration(
             // Without its fingerprint, the revision differs even from that of the same XML.
             return await gate.ReviseAsync(before with { Revision = before.Revision.Split('-')[0] }, portable, notes) with
             {
-                IsMoving = false, IsRollingBack = false, Run = Guid.NewGuid(), Firmware = archive.Firmware.Compress(),
+                IsMoving = false, IsRollingBack = false, Unfinished = null, Run = Guid.NewGuid(), Firmware = archive.Firmware.Compress(),
                 // A part that the archive lacks is empty, so that no host's newer file takes its place.
                 Origin = FirmwareFiles.Of(portable, "").Parts.ToDictionary(part => part, part => FirmwareOrigin.Of(portable, part)),
             };

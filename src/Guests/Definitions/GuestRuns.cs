@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
@@ -12,16 +11,9 @@ sealed class GuestRuns(
     AttachmentService disks, DefinitionStore store, DiskSources sources, RunDisks runDisks, GuestDoubles doubles, KeptGuests kept,
     RunEnds ends, GuestFolder folder)
 {
-    static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
-
     readonly LiveHost host = disks.Host;
     readonly FormerRecords formerRecords = new(store, sources);
-
-    /// <summary>When each running guest's files were last read.</summary>
-    readonly ConcurrentDictionary<Guid, long> reads = [];
-
-    /// <summary>The checksum of the files that this host last saved, and the sequence of that save.</summary>
-    readonly ConcurrentDictionary<Guid, (string Checksum, long Sequence)> saves = [];
+    readonly FirmwareChanges changes = new(disks.Host.Clock);
 
     Guid Boot => host.Membership.Identity.BootId;
 
@@ -39,7 +31,7 @@ sealed class GuestRuns(
 
     public bool HasRunInThisBoot(Guid guest) => Read(guest)?.Boot == Boot;
 
-    public bool IsDue(Guid guest) => !reads.TryGetValue(guest, out var at) || host.Clock.GetElapsedTime(at) >= CheckInterval;
+    public bool IsDue(Guid guest) => changes.IsDue(guest);
 
     /// <summary>What this host's last start of the guest has reported.</summary>
     public GuestNotes NotesOf(Guid guest) => Read(guest)?.Notes ?? new();
@@ -77,6 +69,7 @@ sealed class GuestRuns(
             return exchange.Run().Record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Down = null, IsStopWanted = false,
+                Home = Away(restart is null || !host.Membership.Version.HasRisen ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
             };
         }));
         Open(guest, files, RunPhase.Running, exchange!, notes, former);
@@ -280,7 +273,7 @@ sealed class GuestRuns(
         {
             Write(guest.Uuid, run = run with { Phase = RunPhase.Running, HasState = true });
         }
-        var state = run.HasState ? ChangedState(guest, run) : null;
+        var state = run.HasState ? changes.Find(guest, run.Files) : null;
         var isCurrent = guest.Record is { IsRunning: true } record && record.Run == run.Id && record.Host == Self
             && record.Outside == ends.OutsideOf(guest) && record.Restarts == RecentAttempts(record);
         if (!isCurrent || state is not null)
@@ -295,8 +288,7 @@ sealed class GuestRuns(
 
     public void Close(Guid guest)
     {
-        reads.TryRemove(guest, out _);
-        saves.TryRemove(guest, out _);
+        changes.Forget(guest);
         if (Read(guest) is { Phase: not RunPhase.Ended } run)
         {
             Write(guest, run with { Phase = RunPhase.Ended });
@@ -325,6 +317,9 @@ sealed class GuestRuns(
         }
     }
 
+    /// <summary>A guest that has returned needs no way back.</summary>
+    string? Away(string? home) => home == Self ? null : home;
+
     /// <summary>An arriving guest's files count only once it runs here, because libvirt creates blank variables for it.</summary>
     bool IsLastHost(RegisteredGuest guest) =>
         Read(guest.Uuid) is { HasState: true } run && (guest.Valid.Run, guest.Valid.Host) == (run.Id, Self);
@@ -336,20 +331,6 @@ sealed class GuestRuns(
             notes.Warnings.Add($"the last run of guest '{guest.Name}' on '{last}' was interrupted, so that host may have newer "
                 + string.Join(" and ", files.Parts.Select(FirmwareState.Title)) + " than the pool");
         }
-    }
-
-    FirmwareState? ChangedState(RegisteredGuest guest, HostRun run)
-    {
-        // At the first check, libvirt or QEMU may still be creating the files.
-        var (checksum, isFirst) = (run.Files.Read().Checksum, !reads.ContainsKey(guest.Uuid));
-        reads[guest.Uuid] = host.Clock.GetTimestamp();
-        if (isFirst || saves.GetValueOrDefault(guest.Uuid) == (checksum, guest.Record?.Sequence))
-        {
-            return null;
-        }
-        // The second read follows at once, so that a guest that changes its state every few seconds is saved too.
-        var again = run.Files.Read(flushes: true);
-        return again.Checksum == checksum ? again : null;
     }
 
     async Task<RegisteredGuest> SaveAsync(RegisteredGuest guest, HostRun run, FirmwareState? state, RunEnd? end)
@@ -370,13 +351,14 @@ sealed class GuestRuns(
             {
                 return former.Restore(record);
             }
-            record = record with { Host = Self, Restarts = RecentAttempts(record) };
+            var home = record.Host == Self ? record.Home : Away(record.Home);
+            record = record with { Host = Self, Restarts = RecentAttempts(record), Home = home };
             return isRunning ? record with { IsRunning = true, Down = null, Outside = ends.OutsideOf(now) } : ends.Close(now, record, end);
         });
         if (isAllowed && state is not null)
         {
             Write(guest.Uuid, run.AfterSaving(parts, state));
-            saves[guest.Uuid] = (state.Checksum, guest.Valid.Sequence);
+            changes.NoteSave(guest, state);
         }
         return guest;
     }
@@ -386,7 +368,7 @@ sealed class GuestRuns(
     void Open(
         RegisteredGuest guest, FirmwareFiles files, RunPhase phase, FirmwareExchange exchange, GuestNotes notes, FormerRun? former = null)
     {
-        reads.TryRemove(guest.Uuid, out _);
+        changes.Restart(guest.Uuid);
         // A migration keeps the run's id, so an earlier end on this host would pass for that of this run.
         RunEnd.Delete(folder, guest.Uuid);
         notes.Warnings.ForEach(warning => host.Log.Warn(warning));

@@ -50,6 +50,10 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     /// <returns>This host's definition if it has unsaved edits of the current revision.</returns>
     public async Task<DomainXml?> EditedAsync(RegisteredGuest guest) => await EditedAsync(guest, await FindAsync(guest));
 
+    /// <summary>Whether this host's definition is some revision of the pool's, without edits or an external snapshot.</summary>
+    public async Task<bool> IsPlainCopyAsync(RegisteredGuest guest) => await FindAsync(guest) is { } local
+        && PortableXml.RevisionOf(local) is not null && !local.Disks.Any(IsCovered) && await EditsOfAsync(guest, local) is null;
+
     /// <summary>Brings libvirt's definition up to date. Unsaved edits of the current revision stay, as for <c>virsh start</c>.</summary>
     /// <param name="dropsOverlays">Also replaces a definition with an external snapshot, whose file stays.</param>
     /// <returns>Whether there are such edits.</returns>

@@ -84,7 +84,7 @@ sealed class Registration(
         if (guest.Record is { } record)
         {
             CheckRollback(guest, force, notes);
-            guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false } };
+            guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false, Unfinished = null } };
             await runDisks.RefuseOtherWriterAsync(record);
             // H12: this may be the only definition.
             notes.Kept.Add(kept.Keep(guest.Valid));
@@ -204,6 +204,7 @@ sealed class Registration(
                 await store.ChangeAsync(renamed, now => now.Valid with
                 {
                     StartsAtBoot = former.StartsAtBoot, Order = former.Order, Hosts = former.Hosts, IsStopWanted = former.IsStopWanted,
+                    Home = former.Home, Snapshots = former.Snapshots,
                 });
             }
         }
@@ -232,6 +233,12 @@ sealed class Registration(
     {
         if (guest.Record is not { IsRollingBack: true })
         {
+            return;
+        }
+        if (guest.Record.Unfinished is { } command)
+        {
+            var state = $"guest '{guest.Name}' is partly reverted or deleted";
+            notes.Warnings.Add(force ? state : throw Refusal.Conflict($"{state}. Repeat '{command}', or use --force."));
             return;
         }
         var mixture = $"the restore in place of guest '{guest.Name}' is not complete, so some of its disks may have the backup's "

@@ -65,6 +65,9 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
     /// <summary>The timestamp at which a client last polled the task.</summary>
     public long PolledAt { get; set; }
 
+    /// <summary>The last stage beyond which the client has let the task go.</summary>
+    public int Passed { get; set => field = Math.Max(field, value); }
+
     public Task<TaskReply> Ended => ended.Task;
 
     public void Cancel() => isCancelled = true;

@@ -12,6 +12,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     const int Kept = 256;
 
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30), PauseTimeout = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan AdvanceWait = TimeSpan.FromSeconds(1);
 
     readonly OrderedDictionary<string, GuestTask> tasks = [];
     long ends;
@@ -84,6 +85,17 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         var found = Find(task);
         found.PolledAt = host.Clock.GetTimestamp();
         await Task.WhenAny(found.Ended, host.PauseAsync(wait < LongestWait ? wait : LongestWait));
+        return found.Reply();
+    }
+
+    public async Task<TaskReply> AdvanceAsync(string task, int stage)
+    {
+        var (found, began) = (Find(task), host.Clock.GetTimestamp());
+        (found.Passed, found.PolledAt) = (stage, began);
+        while (!found.Ended.IsCompleted && (found.Status.Stage ?? 0) <= stage && host.Clock.GetElapsedTime(began) < AdvanceWait)
+        {
+            await host.PauseAsync(GuestInstant.Poll);
+        }
         return found.Reply();
     }
 

@@ -16,6 +16,9 @@ sealed record TaskNote(string Task, string Kind, string Guest, string Qmp, IRead
 
     public bool MustThaw { get; init; }
 
+    /// <summary>H13: the task has paused a running guest for the tasks of other domains, and must resume it.</summary>
+    public bool HoldsInstant { get; init; }
+
     /// <summary>The task has paused a running guest, and must resume it.</summary>
     public bool MustContinue { get; init; }
 

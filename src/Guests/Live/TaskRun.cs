@@ -102,6 +102,10 @@ sealed class TaskRun(LiveHost host, GuestTask task)
         hasLostGuest = guest is null;
         if (guest is not null)
         {
+            if (task.Note.HoldsInstant)
+            {
+                await new GuestInstant(host, task, guest, await guest.ControlAsync()).ResumeAsync();
+            }
             if (task.Note.MustThaw)
             {
                 await new Quiescence(host, task, (await guest.ControlAsync()).Agent).ThawAsync();

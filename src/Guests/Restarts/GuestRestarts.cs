@@ -15,15 +15,14 @@ sealed class GuestRestarts
     readonly RestartLoop loop;
     readonly ReadinessWatch readiness;
     readonly StaleGuests stale;
-    readonly GuestFit fit;
 
     public GuestRestarts(
         AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, RunEnds ends, OtherDomains others,
         HostSilence silence, GuestFolder folder, RestartHost machine, GuestStarts starts)
     {
         (this.disks, host, this.folder, Silence) = (disks, disks.Host, folder, silence);
-        fit = new GuestFit(host, store, machine, folder);
-        var room = new HostRoom(host, folder, machine, fit);
+        Fit = new GuestFit(host, store, machine, folder);
+        var room = Room = new HostRoom(host, folder, machine, Fit);
         HeldDisks = new HeldDisks(disks, sources);
         Target = new RestartTarget(disks, store, sources, runs, ends, HeldDisks, room, folder, starts);
         var survey = new RestartSurvey(host, store, silence, others, machine, Target);
@@ -33,6 +32,10 @@ sealed class GuestRestarts
     }
 
     public HostSilence Silence { get; }
+
+    public GuestFit Fit { get; }
+
+    public HostRoom Room { get; }
 
     public HeldDisks HeldDisks { get; }
 
@@ -46,7 +49,7 @@ sealed class GuestRestarts
         return Task.WhenAll(
             disks.EveryAsync("restarting guests", Tick, loop.StepAsync, stop),
             disks.EveryAsync("destroying stale guests", 5 * Tick, stale.DestroyAllAsync, stop),
-            disks.EveryAsync("checking which guests fit", 15 * Tick, fit.StepAsync, stop),
+            disks.EveryAsync("checking which guests fit", 15 * Tick, Fit.StepAsync, stop),
             disks.EveryAsync("checking the readiness for restarts", 15 * Tick, readiness.StepAsync, stop));
     }
 

@@ -100,9 +100,18 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine, Gu
         return spm is not null && host.Membership.RecordOf(spm.HostId, spm.Generation) is { } record ? FenceProblemOf(host, record) : null;
     }
 
-    /// <summary>The host itself needs none of the huge pages.</summary>
     (long Ordinary, long Huge) FreeBytes()
     {
+        var load = Load();
+        return (load.FreeBytes, load.FreeHugeBytes);
+    }
+
+    public HostLoadReply Load()
+    {
+        if (!folder.HasLibvirt)
+        {
+            return new(0, 0, 0, 0, HasLibvirt: false) { Objection = Objection() };
+        }
         // A note is removed only after its guest runs, so reading the notes first misses no guest.
         var used = RestartNote.All(folder).ToDictionary(note => note.Guest, note => new GuestMemory(note.MemoryBytes, note.IsHuge));
         foreach (var running in LibvirtFiles.In(LibvirtFiles.RunningFolder(folder.Root), "*.xml"))
@@ -112,7 +121,12 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine, Gu
         long Used(bool isHuge) => used.Values.Where(memory => memory.IsHuge == isHuge).Sum(memory => memory.Bytes);
 
         var (total, huge) = machine.MemoryBytes();
-        return (((total - huge) / 100 * UsablePercent) - Used(isHuge: false), huge - Used(isHuge: true));
+        // The host itself needs none of the huge pages.
+        var free = ((total - huge) / 100 * UsablePercent) - Used(isHuge: false);
+        return new(used.Count, used.Values.Sum(memory => memory.Bytes), free, huge - Used(isHuge: true), HasLibvirt: true)
+        {
+            Objection = Objection(),
+        };
     }
 
     async Task<FileStream> LockAsync()

@@ -2,8 +2,9 @@ using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>H31: chooses hosts for guests, one after another. The restarts and the warnings beforehand both use it.</summary>
-sealed class Placement(IReadOnlyList<HostStanding> hosts)
+/// <summary>H31: chooses hosts for guests, one after another: for restarts, for the warnings beforehand, and for commands.</summary>
+/// <param name="what">What the hosts receive, for messages.</param>
+sealed class Placement(IReadOnlyList<HostStanding> hosts, string what = "restarted guests")
 {
     readonly List<HostStanding> receivers = [.. hosts.Where(host => host.Receives)];
     readonly Dictionary<(int Host, bool IsHuge), long> promised = [];
@@ -49,12 +50,12 @@ sealed class Placement(IReadOnlyList<HostStanding> hosts)
     static string Reasons(IEnumerable<HostStanding> hosts, Func<HostStanding, string> why) =>
         string.Join("; ", hosts.GroupBy(why).Take(3).Select(same => $"{Words.Names([.. same.Select(host => host.Name)])}: {same.Key}"));
 
-    static string WhyNoReceiver(WantedGuest guest, List<HostStanding> candidates)
+    string WhyNoReceiver(WantedGuest guest, List<HostStanding> candidates)
     {
         var running = candidates.FindAll(host => host.Presence == Presence.Renewing);
         if (running is not [])
         {
-            return $"no host receives restarted guests ({Reasons(running, host => host.Room?.Objection ?? "it does not answer")})";
+            return $"no host receives {what} ({Reasons(running, host => host.Room?.Objection ?? "it does not answer")})";
         }
         return guest.Hosts is { } chosen ? $"it may run only on {Words.Names(chosen)}" : "no other host is running";
     }

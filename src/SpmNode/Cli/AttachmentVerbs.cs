@@ -77,7 +77,7 @@ static class AttachmentVerbs
             });
             DefinitionVerbs.Warn(plugged.Warnings);
             Output.Print(parsed.GetValue(json), plugged, PlainText.Line(
-                $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'"
+                $"'{parsed.GetValue(disk)}' is {plugged.Target} of domain '{plugged.Domain}'{Where(plugged)}"
                 + (plugged.Live ? "" : " from its next start")));
         });
         return command.In(DomainScope.OfSource(disk, parsed => parsed.GetValue(readOnly) || parsed.GetValue(cdrom)));
@@ -94,7 +94,8 @@ static class AttachmentVerbs
             var request = new UnplugDiskRequest(parsed.GetValue(domain)!, parsed.GetValue(disk)!);
             var removed = DomainRoute.Current is { IsFallback: true }
                 ? await TargetRemoval.RunAsync(CommandContext.Create(), request, parsed.GetValue(on)) : await node.UnplugAsync(request);
-            Output.Print(parsed.GetValue(json), removed, PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'"));
+            Output.Print(parsed.GetValue(json), removed,
+                PlainText.Line($"removed {removed.Target} from domain '{removed.Domain}'{Where(removed)}"));
         });
         return command.In(DomainScope.Of(disk));
     }
@@ -113,6 +114,8 @@ static class AttachmentVerbs
         Output.Print(asJson, found, form == "libvirt-path" ? found.Path
             : $"{found.Path},type={found.LibvirtType},driver.type={found.Format},cache=none,discard=unmap,error_policy=stop");
     }
+
+    static string Where(PlugDiskReply change) => change.Host is { } host ? $" on '{host}'" : "";
 
     static Task<NodeClient> NodeAt(ParseResult parsed) => CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
 }

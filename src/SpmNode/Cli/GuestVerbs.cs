@@ -14,10 +14,10 @@ static class GuestVerbs
 
     public static Command Create() => new("guest", "Guests: their disks, their definitions, and whether they run")
     {
-        Watch(), List(), Forget(), GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
+        Watch(), List(), GuestInfoVerb.Create(), Forget(), GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
         MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
         DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestControlVerbs.Stop(),
-        GuestControlVerbs.Set(), GuestRestoreVerb.Create(),
+        GuestControlVerbs.Set(), WholeGuestVerbs.Clone(), WholeGuestVerbs.Delete(), GuestRestoreVerb.Create(),
     };
 
     static Command Watch()

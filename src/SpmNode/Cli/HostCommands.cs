@@ -3,12 +3,16 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary><c>spm host …</c>: lists and manages the pool's hosts, and controls which of them is SPM.</summary>
 static class HostCommands
 {
+    /// <summary>A host that has just died must not delay the list.</summary>
+    static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(1.5);
+
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string> host = new("HOST") { Description = "name or host id" };
@@ -30,22 +34,28 @@ static class HostCommands
             // Every address agrees with the column TLS, also a loopback address and one that a node of version 1.4.0 reports.
             var hosts = (await node.HostsAsync())
                 .Select(h => h is { RequiresTls: true, Url: { } plain } ? h with { Url = ShownAddress.WithTls(plain) } : h).ToList();
+            var loaded = await new HostLoads(CommandContext.Create(), node.Address) { Timeout = LoadTimeout }.AddToAsync(hosts);
+            hosts = [.. loaded.Select(h => h.Load is { HasLibvirt: true } ? h : h with { Load = null })];
             if (parsed.GetValue(json))
             {
                 Output.WriteJson(hosts);
                 return;
             }
+            string[] loadColumns = hosts.Exists(h => h.Load is not null) ? ["GUESTS", "USED MEMORY", "FREE MEMORY"] : [];
             Output.WriteTable(
-                ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL"],
-                hosts.Where(OfflineHostIds.IsListed).Select(h => new[]
-                {
+                ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL", .. loadColumns],
+                hosts.Where(OfflineHostIds.IsListed).Select(h => (string[])
+                [
                     $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", unreachable" : ""),
                     $"{h.Generation}", $"{h.SinceSeconds:0.0} s", PreferenceText(h.Preference, h.Maintenance),
-                    h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "",
-                }));
+                    h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "", .. LoadCells(h.Load).Take(loadColumns.Length),
+                ]));
         });
         return list.In(DomainScope.All);
     }
+
+    static string[] LoadCells(HostLoadReply? load) =>
+        load is null ? ["–", "–", "–"] : [$"{load.Guests}", SizeText.Format(load.UsedBytes), SizeText.Format(Math.Max(0, load.FreeBytes))];
 
     static string Tls(string? mode) => mode == "only" ? "required" : mode ?? "";
 
@@ -81,10 +91,19 @@ static class HostCommands
     {
         var state = new Argument<string>("on|off");
         state.AcceptOnlyFromAmong("on", "off");
+        var bringBack = new Option<bool>("--bring-back") { Description = "with off: migrate the host's evacuated guests back to it" };
+        var transport = EvacuateVerb.Transport();
         var command = new Command("maintenance", "Set maintenance mode: the host hands over the SPM role if it has it, and never becomes "
-            + "SPM. Persists across restarts.") { host, state, url, json };
-        command.SetAction(parsed => SetPreferenceAsync(parsed, new HostWishesRequest(null, parsed.GetValue(state) == "on")));
-        return command.In(DomainScope.EachShared);
+            + "SPM. Persists across restarts.") { host, state, bringBack, transport, url, json };
+        command.SetAction((parsed, stop) => (IsOn: parsed.GetValue(state) == "on", BringsBack: parsed.GetValue(bringBack)) switch
+        {
+            (IsOn: true, BringsBack: true) => throw Refusal.Invalid("--bring-back goes with 'off'."),
+            (_, BringsBack: true) => EvacuateVerb.BringBackAsync(
+                CommandContext.Create(parsed.GetValue(json), stop), EvacuateVerb.NodesOf(parsed, url), parsed.GetValue(host)!,
+                parsed.GetValue(transport)!, parsed.GetValue(json)),
+            var (isOn, _) => SetPreferenceAsync(parsed, new HostWishesRequest(null, isOn)),
+        });
+        return command.In(parsed => parsed.GetValue(bringBack) ? DomainScope.Deferred : DomainScope.EachShared);
     }
 
     static Command Fence()

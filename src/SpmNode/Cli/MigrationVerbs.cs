@@ -1,11 +1,12 @@
 using System.CommandLine;
 using System.Diagnostics;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
 
-/// <summary><c>spm guest migrate…</c>. All requests go to the destination host.</summary>
+/// <summary><c>spm guest migrate…</c>. For a QEMU without libvirt, all requests go to the destination host.</summary>
 static class MigrationVerbs
 {
     static readonly TimeSpan QemuTimeout = TimeSpan.FromSeconds(60);
@@ -38,37 +39,51 @@ static class MigrationVerbs
         return command.In(DomainScope.Of(disks));
     }
 
-    public static Command Migrate() => Verb(
-        "migrate", "Migrate a running guest from another host to a QEMU started here with '-incoming defer'. The source QEMU exits.",
-        new("--via") { Description = "address on which the destination QEMU listens for the source: tcp:HOST:PORT", Required = true });
-
-    public static Command Settle() => Verb("migrate-settle",
-        "Wait for a migration run by another program to complete, then take over the guest's disks.", null);
-
-    static Command Verb(string verb, string what, Option<string>? via)
+    public static Command Migrate()
     {
-        var qmp = new Option<string>("--qmp")
+        var guest = new Argument<string?>("guest") { Description = "name or UUID of a registered guest", Arity = ArgumentArity.ZeroOrOne };
+        var to = new Option<string>("--to") { Description = "name or host id of its next host; by default, the one with most free memory" };
+        var via = new Option<string>("--via") { Description = "with --qmp: the address on which that QEMU listens, as tcp:HOST:PORT" };
+        var (transport, qmp, name) = (EvacuateVerb.Transport(), Qmp(), Name());
+        var command = new Command("migrate", "Migrate a running guest to another host. Without libvirt, --qmp names a QEMU that was "
+            + "started here with '-incoming defer', and the source QEMU exits.") { guest, to, transport, qmp, via, name, on, url, json };
+        command.SetAction((parsed, stop) => (parsed.GetValue(guest), parsed.GetValue(qmp), parsed.GetValue(via)) switch
         {
-            Description = "full path of the destination QEMU's QMP socket; the node watches it from then on",
-            Required = true,
-        };
-        var name = new Option<string>("--name") { Description = "display name of the guest" };
-        var command = new Command(verb, what) { qmp, name, on, url, json };
-        if (via is not null)
-        {
-            command.Add(via);
-        }
-        command.SetAction(async (parsed, stop) =>
-        {
-            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
-            var guest = await node.WatchGuestAsync(new WatchGuestRequest(parsed.GetValue(qmp)!, parsed.GetValue(name)));
-            var work = new GuestWork.Migrate(via is null ? null : parsed.GetValue(via)) { Guest = guest.Name };
-            var begun = await BeginAsync(node, work, stop);
-            var done = await CommandContext.RunAsync("migrating", parsed.GetValue(json), stop, context =>
-                new RunningGuest(context, node, begun).FollowAsync());
-            Output.Print(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
+            ({ } registered, null, null) when (parsed.GetValue(name) ?? parsed.GetValue(on)) is null => EvacuateVerb.MigrateAsync(
+                CommandContext.Create(parsed.GetValue(json), stop), CommonOptions.UrlOf(parsed, url), registered, parsed.GetValue(to),
+                parsed.GetValue(transport)!, parsed.GetValue(json)),
+            (null, { } socket, { } address) when parsed.GetValue(to) is null =>
+                TakeOverAsync(parsed, new(socket, parsed.GetValue(name)), address, stop),
+            _ => throw Refusal.Invalid("specify a guest and optionally --to or, without libvirt, both --qmp and --via."),
         });
+        return command.In(parsed => parsed.GetValue(qmp) is null ? DomainScope.Home : DomainScope.NamedForGuest);
+    }
+
+    public static Command Settle()
+    {
+        var (qmp, name) = (Qmp(), Name());
+        qmp.Required = true;
+        var command = new Command("migrate-settle", "Wait for a migration run by another program to complete, then take over the "
+            + "guest's disks.") { qmp, name, on, url, json };
+        command.SetAction((parsed, stop) => TakeOverAsync(parsed, new(parsed.GetValue(qmp)!, parsed.GetValue(name)), via: null, stop));
         return command.In(DomainScope.NamedForGuest);
+    }
+
+    static Option<string> Qmp() => new("--qmp")
+    {
+        Description = "full path of the destination QEMU's QMP socket; the node watches it from then on",
+    };
+
+    static Option<string> Name() => new("--name") { Description = "display name of the guest" };
+
+    static async Task TakeOverAsync(ParseResult parsed, WatchGuestRequest destination, string? via, CancellationToken stop)
+    {
+        await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+        var guest = await node.WatchGuestAsync(destination);
+        var begun = await BeginAsync(node, new GuestWork.Migrate(via) { Guest = guest.Name }, stop);
+        var done = await CommandContext.RunAsync("migrating", parsed.GetValue(json), stop, context =>
+            new RunningGuest(context, node, begun).FollowAsync());
+        Output.Print(parsed.GetValue(json), done, PlainText.Line($"the disks of guest '{guest.Name}' are now on this host"));
     }
 
     /// <summary>

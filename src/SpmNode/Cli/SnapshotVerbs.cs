@@ -1,7 +1,7 @@
 using System.CommandLine;
 using OvirtSpm.SpmNode.Domains;
+using OvirtSpm.SpmNode.GuestCommands;
 using OvirtSpm.VolumeOps.Live;
-using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.Cli;
@@ -9,14 +9,19 @@ namespace OvirtSpm.SpmNode.Cli;
 /// <summary><c>spm snapshot …</c>: these commands serve both running and stopped guests.</summary>
 static class SnapshotVerbs
 {
-    static readonly Argument<string> disk = new("disk") { Description = "UUID, unique UUID prefix, or alias" };
+    static readonly Argument<string> disk = new("disk")
+    {
+        Description = "UUID, unique UUID prefix, or alias; omit it with --guest", Arity = ArgumentArity.ZeroOrOne,
+    };
+    static readonly Option<string> wholeGuest = new("--guest") { Description = "a whole registered guest, in place of a disk" };
+    static readonly Option<string> requestId = WholeGuestCall.Request();
     static readonly Argument<string?> snapshot = new("snapshot")
     {
         Description = "as shown by 'spm snapshot list'; or write DISK@SNAPSHOT", Arity = ArgumentArity.ZeroOrOne,
     };
 
     public static Command Create() => new("snapshot",
-        "Point-in-time snapshots of disks, including those of running guests") { Take(), List(), Revert(), Delete() };
+        "Point-in-time snapshots of disks and of whole guests, running or not") { Take(), List(), Revert(), Delete() };
 
     /// <summary>The default name of a snapshot or checkpoint: the current UTC time.</summary>
     public static string DefaultName() => $"{DateTime.UtcNow:yyyyMMdd-HHmmss}";
@@ -53,7 +58,8 @@ static class SnapshotVerbs
         }
     }
 
-    public static async Task TakeAsync(DiskCall call, string[] disks, string? name, string quiesce, string? guest = null, string? on = null)
+    public static async Task TakeAsync(
+        DiskCall call, string[] disks, string? name, string quiesce, string? guest = null, string? on = null, string? id = null)
     {
         name = SnapshotList.Checked(name ?? DefaultName(), "snapshot");
         if (guest is null && disks is [])
@@ -62,9 +68,13 @@ static class SnapshotVerbs
         }
         var work = new GuestWork.Snapshot(name, quiesce) { Disks = disks, Guest = guest };
         var done = guest is null
-            ? await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0] })
-            : await CommandContext.RunAsync("snapshot", call.AsJson, call.Stop, context =>
-                new GuestSnapshot(context, call.Target.Url, on).RunAsync(work));
+            ? await call.RunAsync("snapshot", new SnapshotDiskRequest(name, quiesce, disks[1..]) { Disk = disks[0], Request = id })
+            : await new GuestSnapshotVerbs(call.Target.Url, guest, id, call.AsJson, call.Stop).TakeAsync(work, on);
+        if (done.Details?.Changed == false)
+        {
+            call.Print(new SnapshotTakenReply(name, done.Result, null), "nothing was changed, because this request has already run");
+            return;
+        }
         // Only the thaw shows that a freeze has expired, and the snapshot exists by then.
         if (quiesce == "must" && done.Guest is { AgentFailed: true } expired)
         {
@@ -97,16 +107,20 @@ static class SnapshotVerbs
             _ => ("", null),
         };
         return DiskCall.Define(new("create", "Take a snapshot of one or more disks, "
-            + "or of all disks of a guest.") { disks, guest, name, quiesce, on }, async (parsed, call) =>
+            + "or of all disks of a guest.") { disks, guest, name, quiesce, on, requestId }, async (parsed, call) =>
         {
             var (named, called) = (parsed.GetValue(disks) ?? [], parsed.GetValue(name));
             if (Pair(parsed) is (var one, { } word) && !await IsVolumeAsync(call, named[^1]))
             {
                 (named, called) = ([one], word);
             }
-            await TakeAsync(call, named, called, parsed.GetValue(quiesce)!, parsed.GetValue(guest), parsed.GetValue(on));
+            await TakeAsync(
+                call, named, called, parsed.GetValue(quiesce)!, parsed.GetValue(guest), parsed.GetValue(on), parsed.GetValue(requestId));
         }).In(parsed => Pair(parsed) is (var one, not null)
-            ? new DomainScope.OfVolumes([one, parsed.GetValue(disks)![^1]]) : DomainScope.Of(disks, guest)(parsed));
+            ? new DomainScope.OfVolumes([one, parsed.GetValue(disks)![^1]]) : ScopeOfSet(parsed));
+
+        DomainScope ScopeOfSet(ParseResult parsed) =>
+            parsed.GetValue(disks) is [_, ..] ? DomainScope.Of(disks)(parsed) : DomainScope.Deferred;
     }
 
     static async Task<bool> IsVolumeAsync(DiskCall call, string reference)
@@ -121,8 +135,18 @@ static class SnapshotVerbs
         }
     }
 
-    static Command List() => DiskCall.Define(new("list", "List the snapshots of a disk, newest first.") { disk }, async (parsed, call) =>
+    static Command List() => DiskCall.Define(
+        new("list", "List the snapshots of a disk or a guest, newest first.") { disk, wholeGuest }, async (parsed, call) =>
     {
+        if ((parsed.GetValue(disk) is null) == (parsed.GetValue(wholeGuest) is null))
+        {
+            throw Refusal.Invalid("specify a disk, or --guest.");
+        }
+        if (OfGuest(parsed, call) is { } whole)
+        {
+            await whole.ListAsync();
+            return;
+        }
         var found = await call.AskAsync(new ListSnapshotsRequest(parsed.GetValue(disk)!));
         if (call.AsJson)
         {
@@ -139,9 +163,14 @@ static class SnapshotVerbs
     {
         var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
         var drop = LiveOptions.Drop();
-        return DiskCall.Define(new("revert", "Revert a disk that is not in use to a snapshot. Data written since then is lost, "
-            + "and so are newer snapshots.") { disk, snapshot, yes, drop }, async (parsed, call) =>
+        return DiskCall.Define(new("revert", "Revert a stopped guest, or a disk that is not in use, to a snapshot. Data written since "
+            + "then is lost, and so are newer snapshots.") { disk, snapshot, wholeGuest, yes, drop, requestId }, async (parsed, call) =>
         {
+            if (OfGuest(parsed, call) is { } whole)
+            {
+                await whole.RevertAsync(new(OnlyName(parsed), LiveOptions.DropOf(parsed, drop)), parsed.GetValue(yes));
+                return;
+            }
             var (volume, name) = Named(parsed);
             var found = await call.AskAsync(new ListSnapshotsRequest(volume));
             var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
@@ -162,7 +191,11 @@ static class SnapshotVerbs
                     throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
             }
-            var request = new RevertDiskRequest(name, LiveOptions.DropOf(parsed, drop)) { Disk = found.Volume };
+            // A repetition finds another top, so it must name the disk as the first request did.
+            var request = new RevertDiskRequest(name, LiveOptions.DropOf(parsed, drop))
+            {
+                Disk = parsed.GetValue(requestId) is null ? found.Volume : volume, Request = parsed.GetValue(requestId),
+            };
             await call.ChangeAsync("reverting", request, _ => $"reverted the disk to '{name}'");
         }).In(ScopeOf);
     }
@@ -171,25 +204,39 @@ static class SnapshotVerbs
     {
         var (pull, speed, drop) = (MergeVerbs.Pull(), LiveOptions.Speed(), LiveOptions.Drop());
         var command = new Command("delete", "Delete a snapshot by merging it with the volume above it. The disk keeps its content.")
-            { disk, snapshot, pull, speed, drop };
+            { disk, snapshot, wholeGuest, pull, speed, drop, requestId };
         return DiskCall.Define(command, async (parsed, call) =>
         {
+            if (OfGuest(parsed, call) is { } whole)
+            {
+                await whole.DeleteAsync(
+                    new(OnlyName(parsed), parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed), LiveOptions.DropOf(parsed, drop)));
+                return;
+            }
             var (volume, name) = Named(parsed);
             var request = new DeleteSnapshotRequest(name, parsed.GetValue(pull), LiveOptions.SpeedOf(parsed, speed))
             {
-                Disk = volume, DropInternalSnapshots = LiveOptions.DropOf(parsed, drop),
+                Disk = volume, DropInternalSnapshots = LiveOptions.DropOf(parsed, drop), Request = parsed.GetValue(requestId),
             };
             await CommandContext.CheckGuestsAsync(call.Target.Url, volume);
             await call.ChangeAsync("merging", request, _ => $"deleted snapshot '{name}'");
         }).In(ScopeOf);
     }
 
-    static DomainScope ScopeOf(ParseResult parsed) => new DomainScope.OfVolumes([Named(parsed).Disk]);
+    static DomainScope ScopeOf(ParseResult parsed) =>
+        parsed.GetValue(wholeGuest) is null ? new DomainScope.OfVolumes([Named(parsed).Disk]) : DomainScope.Home;
+
+    static GuestSnapshotVerbs? OfGuest(ParseResult parsed, DiskCall call) => parsed.GetValue(wholeGuest) is { } guest
+        ? new(call.Target.Url, guest.Trim(), parsed.GetValue(requestId), call.AsJson, call.Stop) : null;
+
+    /// <summary>With --guest, the first argument is the snapshot.</summary>
+    static string OnlyName(ParseResult parsed) => parsed.GetValue(snapshot) is null && parsed.GetValue(disk) is { } name ? name.Trim()
+        : throw Refusal.Invalid("with --guest, specify only the snapshot, as in '--guest db monday'.");
 
     static (string Disk, string Snapshot) Named(ParseResult parsed) =>
-        (parsed.GetValue(snapshot) is { } given ? (parsed.GetValue(disk)!, given) : DiskCall.Split(parsed.GetValue(disk)!))
+        (parsed.GetValue(snapshot) is { } given ? (parsed.GetValue(disk)!, given) : DiskCall.Split(parsed.GetValue(disk) ?? ""))
             is (var volume, { } name) ? (volume, name.Trim())
-            : throw Refusal.Invalid("specify the snapshot after the disk, as in 'db monday'.");
+            : throw Refusal.Invalid("specify the snapshot after the disk or guest, as in 'db monday' or '--guest db monday'.");
 }
 
 /// <param name="Disk">The new top volume of the first disk.</param>

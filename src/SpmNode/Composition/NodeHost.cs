@@ -16,6 +16,7 @@ using OvirtSpm.Node.Metrics;
 using OvirtSpm.SpmNode.Gateway;
 using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.WholeGuests;
 
 namespace OvirtSpm.SpmNode.Composition;
 
@@ -122,8 +123,8 @@ static class NodeHost
     {
         using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
         var peers = domain.Peers;
-        var disks = new DiskService(
-            domain.Service, local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State)), () => HostDomains.Read().Nodes);
+        var self = local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State));
+        var disks = new DiskService(domain.Service, self, () => HostDomains.Read().Nodes, new GuestOperations(self));
         var health = new HealthWatch(
             new NodePoolSource(domain.Service, peers?.Others, disks), domain.Service.History.Note, hooks.RunAsync, ThisHost.BootClock);
         metrics.Health = () => health.Last;
@@ -149,7 +150,7 @@ static class NodeHost
         {
             Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
             Channels = new NodeChannels(domain.Service, domain.TransferDelegate, SharedMemory.TryOpen, ThisHost.BootClock),
-            Disks = disks, Loops = domain.Loops,
+            Disks = disks, Guests = new WholeGuestService(domain.Service, self, () => HostDomains.Read().Nodes), Loops = domain.Loops,
         });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)
         {

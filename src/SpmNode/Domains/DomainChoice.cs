@@ -1,4 +1,3 @@
-using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Domains;
@@ -26,18 +25,6 @@ sealed class DomainChoice(DomainRoute route)
     static string Names<T>(IEnumerable<Answer<DomainNode, T>> answers) =>
         string.Join(" and ", answers.Select(one => $"'{one.Domain.Name}'"));
 
-    static bool IsSilent(Refusal? failure) => failure is { Code: not (RefusalCode.NotFound or RefusalCode.Unsupported) };
-
-    /// <summary>Fails if a domain did not respond, because the name might also exist there.</summary>
-    static void RefuseSilent<T>(IEnumerable<Answer<DomainNode, T>> answers, string what)
-    {
-        if (answers.FirstOrDefault(answer => IsSilent(answer.Failure)) is { Failure: { } why } silent)
-        {
-            throw new Refusal(why.Code, $"{what} cannot be looked up in domain '{silent.Domain.Name}': {why.Message} "
-                + "Nothing was changed. Specify the domain with --domain.");
-        }
-    }
-
     async Task<DomainNode?> FindAsync(DomainScope scope, string? on)
     {
         if (scope is DomainScope.OfVolumes(var volumes, var onlyReads, _))
@@ -49,15 +36,7 @@ sealed class DomainChoice(DomainRoute route)
         }
         if (scope is DomainScope.OfGuest(var guest))
         {
-            var answers = await DomainQuery.AskAsync(context.Connect, route.All, async node =>
-                (await (await node.OnAsync(on)).GuestsAsync()).FirstOrDefault(one => one.Name == guest)?.Name);
-            RefuseSilent(answers, $"guest '{guest}'");
-            if (answers.All(answer => answer.Value is null))
-            {
-                answers = await DomainQuery.AskAsync(context.Connect, route.All, async node =>
-                    await HasDisksOfAsync(await node.OnAsync(on), guest) ? guest : null);
-            }
-            var watching = answers.Where(answer => answer.Value is not null).ToList();
+            var watching = await GuestDomains.FindAsync(context, guest, on);
             return watching.Count < 2 ? watching.FirstOrDefault()?.Domain : throw Refusal.Invalid(
                 $"guest '{guest}' has disks in the domains {Names(watching)}. Run the command once for each, with --domain.");
         }
@@ -73,20 +52,6 @@ sealed class DomainChoice(DomainRoute route)
             ? throw Refusal.Invalid("this host has several domains. Specify the one with the guest's disks with --domain.") : null;
     }
 
-    static async Task<bool> HasDisksOfAsync(NodeClient node, string guest)
-    {
-        try
-        {
-            var users = await node.Steps.UsersAsync();
-            return users.Any(user => user.Name == guest && GuestSnapshot.WritableVolumesOf(user).Any());
-        }
-        catch (Refusal)
-        {
-            // Local storage knows only running guests, and only an admin may list the others.
-            return false;
-        }
-    }
-
     /// <param name="acceptsReplicas">Whether to accept a template that exists in several domains under one UUID.</param>
     async Task<List<Answer<DomainNode, VolumeReply>>> VolumeAsync(string reference, bool acceptsReplicas, bool onlyReads = false)
     {
@@ -97,7 +62,7 @@ sealed class DomainChoice(DomainRoute route)
             ?.ToList() ?? [];
         if (matches is [] || !onlyReads && !Guid.TryParse(reference, out _))
         {
-            RefuseSilent(answers, $"'{reference}'");
+            DomainQuery.RefuseSilent(answers, $"'{reference}'");
         }
         var areReplicas = matches.TrueForAll(one => one.Value!.Role == "template" && one.Value.Volume == matches[0].Value!.Volume);
         return matches.Count < 2 || acceptsReplicas && areReplicas ? matches : throw Refusal.Invalid(
@@ -138,7 +103,7 @@ sealed class DomainChoice(DomainRoute route)
 
     async Task<bool> HasAsync(DomainNode domain, string reference) =>
         await DomainQuery.AskOneAsync(context.Connect, domain.Url, node => node.AskAsync(new GetVolumeRequest(reference))) is var answer
-        && (IsSilent(answer.Failure) || answer.Value is { State: not "arriving" });
+        && (DomainQuery.IsSilent(answer.Failure) || answer.Value is { State: not "arriving" });
 
     /// <summary>The domain that already has the UUID, or the unique alias, and so has to answer the request.</summary>
     async Task<DomainNode?> ExistingAsync(DomainScope.NewVolume asked)

@@ -12,6 +12,7 @@ namespace OvirtSpm.SpmNode.GuestCommands;
 static class DefinitionVerbs
 {
     const int LongestXmlBytes = 4 << 20;
+    const string Anywhere = "auto";
 
     public static Command Register()
     {
@@ -64,7 +65,12 @@ static class DefinitionVerbs
         var force = new Option<bool>("--force") { Description = "give up the guest's data that is on another host and not in the pool" };
         var command = Verb(
             "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
-            (node, guest, parsed) => StartAsync(node, guest, parsed.GetValue(force)), guest => $"is running on '{guest.Host}'");
+            (node, guest, parsed) => parsed.GetValue<string>("--on")?.Trim() == Anywhere
+                ? node.StartGuestAsync(guest, new(parsed.GetValue(force), Anywhere: true))
+                : StartAsync(node, guest, parsed.GetValue(force)),
+            guest => $"is running on '{guest.Host}'");
+        command.Options.Single(option => option.Name == "--on").Description =
+            $"name or host id of the host, or {Anywhere}: the guest's own, or else the one with most free memory; by default this one";
         command.Options.Insert(0, force);
         return command;
     }
@@ -133,7 +139,8 @@ static class DefinitionVerbs
         var command = new Command(name, description) { guest, on, url, json };
         command.SetAction(async parsed =>
         {
-            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+            var isPlaced = name == "start" && parsed.GetValue(on)?.Trim() == Anywhere;
+            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(isPlaced ? null : parsed.GetValue(on));
             var reply = await call(node, parsed.GetValue(guest)!, parsed);
             Report(reply);
             Output.Print(parsed.GetValue(json), reply, PlainText.Line($"guest '{reply.Name}' {result(reply)}"));

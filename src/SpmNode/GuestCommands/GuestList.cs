@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Domains;
@@ -25,12 +26,26 @@ sealed record GuestListEntry(string Name, string State, string? Host, string? Re
 
     /// <inheritdoc cref="DefinitionReply.Hosts"/>
     public IReadOnlyList<string>? Hosts { get; init; }
+
+    /// <summary>Null for a guest that is not registered.</summary>
+    public long? MemoryBytes { get; init; }
+
+    /// <summary>The space of its writable disks and their snapshots, in all domains.</summary>
+    public long UsedBytes { get; init; }
+
+    /// <summary>The ids of those disks, or the UUIDs of their tops.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<string> Disks { get; init; } = [];
 }
 
 /// <summary><c>spm guest list --all</c>: the registered guests, and those that any host watches.</summary>
 static class GuestList
 {
-    public static async Task PrintAsync(NodeClient node, bool asJson) => Print(await ReadAsync(node), asJson, namesDomains: false);
+    public static async Task PrintAsync(NodeClient node, bool asJson)
+    {
+        var (guests, disks) = await ReadAsync(node);
+        Print(WithSpace(guests, disks), asJson, namesDomains: false);
+    }
 
     /// <summary>A guest with disks in several domains is listed once, under the one that has its record.</summary>
     public static async Task<int> PrintAsync(DomainRoute route, string? on, bool asJson)
@@ -38,10 +53,11 @@ static class GuestList
         var answers = await DomainQuery.AskAsync(
             TokenClient.OfUser, route.All, async node => await ReadAsync(await node.OnAsync(on)), DomainQuery.ScanTimeout);
         var all = answers
-            .SelectMany(answer => answer.Value ?? [], (answer, guest) => guest with { DomainName = answer.Domain.Name }).ToList();
+            .SelectMany(answer => answer.Value?.Guests ?? [], (answer, guest) => guest with { DomainName = answer.Domain.Name }).ToList();
         var once = all.GroupBy(guest => (guest.Name, guest.Host)).SelectMany(same =>
-            same.Where(guest => guest.Revision is not null).DefaultIfEmpty(same.First()));
-        Print([.. once], asJson, namesDomains: true);
+            same.Where(guest => guest.Revision is not null)
+                .DefaultIfEmpty(same.First() with { Disks = [.. same.SelectMany(one => one.Disks)] }));
+        Print(WithSpace(once, answers.SelectMany(answer => answer.Value?.Disks ?? [])), asJson, namesDomains: true);
         // Not every domain has the host that --on names.
         var failed = answers.Where(answer => answer.Failure is { } why
             && (answers.All(other => other.Value is null) || why.Code is not (RefusalCode.NotFound or RefusalCode.Unsupported)));
@@ -50,7 +66,20 @@ static class GuestList
             .DefaultIfEmpty(0).Max();
     }
 
-    static async Task<List<GuestListEntry>> ReadAsync(NodeClient node)
+    static List<GuestListEntry> WithSpace(IEnumerable<GuestListEntry> guests, IEnumerable<DiskSummary> disks)
+    {
+        Dictionary<string, long> used = [];
+        foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
+        {
+            used[disk.Top.DiskId] = used[disk.Top.Volume] = disk.UsedBytes;
+        }
+        return [.. guests.Select(guest => guest with { UsedBytes = guest.Disks.Distinct().Sum(used.GetValueOrDefault) })];
+    }
+
+    static async Task<Listing> ReadAsync(NodeClient node) =>
+        new(await ReadGuestsAsync(node), DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())));
+
+    static async Task<List<GuestListEntry>> ReadGuestsAsync(NodeClient node)
     {
         var registered = await node.DefinitionsAsync();
         var watched = await ReadWatchedAsync(node);
@@ -61,7 +90,10 @@ static class GuestList
         [
             .. registered.Select(guest => Describe(guest, byAddress[LibvirtAddress.Of(guest.Uuid)].FirstOrDefault())),
             .. watched.Where(one => !addresses.Contains(one.Guest.Qmp))
-                .Select(one => new GuestListEntry(one.Guest.Name, one.Guest.State, one.Host, null)),
+                .Select(one => new GuestListEntry(one.Guest.Name, one.Guest.State, one.Host, null)
+                {
+                    Disks = [.. one.Guest.Disks.Select(disk => disk.Volume)],
+                }),
         ];
     }
 
@@ -72,7 +104,7 @@ static class GuestList
         return new(guest.Name, state, guest.Host, guest.Revision)
         {
             Restart = guest.Restart, Wanted = guest.Wanted, Reason = guest.Reason, Autostart = guest.Autostart, Order = guest.Order,
-            Hosts = guest.Hosts,
+            Hosts = guest.Hosts, MemoryBytes = guest.MemoryBytes, Disks = guest.Disks,
         };
     }
 
@@ -104,10 +136,14 @@ static class GuestList
             ("AUTOSTART", guests.Exists(one => one.Autostart == true), one => one.Autostart == true ? "on" : "off"),
             ("ORDER", guests.Exists(one => one.Order is not null), one => one.Order is { } order ? $"{order}" : "–"),
             ("HOSTS", guests.Exists(one => one.Hosts is not null), one => string.Join(',', one.Hosts ?? ["all"])),
+            ("MEMORY", true, one => one.MemoryBytes is { } bytes ? SizeText.Format(bytes) : "–"),
+            ("USED", true, one => SizeText.Format(one.UsedBytes)),
         }.FindAll(column => column.IsShown);
         Output.WriteTable(
             [.. columns.Select(column => column.Title)], guests.Select(one => columns.Select(column => column.Of(one)).ToArray()));
     }
 
     sealed record Watched(string Host, GuestReply Guest);
+
+    sealed record Listing(List<GuestListEntry> Guests, IReadOnlyList<DiskSummary> Disks);
 }

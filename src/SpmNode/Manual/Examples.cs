@@ -30,6 +30,7 @@ static class Examples
         spm snapshot create --guest web --name before-update
         spm snapshot list db
         spm snapshot revert db monday
+        spm snapshot revert --guest web before-update
         spm snapshot delete db@monday
         spm backup create db --to /backup --auto
         spm backup create --all --to /backup --auto --keep 14
@@ -43,7 +44,13 @@ static class Examples
         spm guest attach web db
         spm guest detach web db
         spm guest import web
+        spm guest info web
+        spm guest start web --on auto
+        spm guest migrate web --to host2
+        spm guest clone golden web --restart --start
+        spm guest delete web --disks
         spm host maintenance host2 on
+        spm host maintenance host2 off --bring-back
         spm domain drain old --to-domain new
         spm events --since 2h
         """.Split('\n');

@@ -44,6 +44,9 @@ sealed class FileFilling(FileWork work, IVolumeImager imager, bool isPreallocate
                 target = target with { MayShare = mayShare };
                 await imager.Content.CopyAsync([.. chain.Select(work.Layer)], target, null, work.MayWrite, progress, stop);
                 break;
+            case ImageOrigin.On { Changes.Chain: var chain }:
+                await ChangeCopy.RunAsync(imager.Content, target, [.. chain.Select(work.Layer)], null, work.MayWrite, progress, stop);
+                break;
             case ImageOrigin.FileOf { Source: var file }:
                 await imager.Transfer.ImportAsync(file, target, null, work.MayWrite, progress, stop);
                 break;

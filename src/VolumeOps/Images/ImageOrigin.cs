@@ -11,7 +11,11 @@ abstract record ImageOrigin
 
     /// <summary>An overlay on a parent volume: the new top after a snapshot, or a disk created from a template.</summary>
     /// <param name="IsKept">The caller has already locked the parent, to which a guest may still be writing.</param>
-    public sealed record On(VolumeInfo Parent, bool IsKept = false) : ImageOrigin;
+    public sealed record On(VolumeInfo Parent, bool IsKept = false) : ImageOrigin
+    {
+        /// <summary>A chain on the same template, whose changes to it the new volume gets.</summary>
+        public CopyOf? Changes { get; init; }
+    }
 
     /// <summary>A flattened copy of a chain.</summary>
     public sealed record CopyOf(IReadOnlyList<VolumeInfo> Chain) : ImageOrigin;
@@ -29,9 +33,15 @@ abstract record ImageOrigin
     /// <returns>The origin, and the request with the size and image that follow from it.</returns>
     public static (ImageOrigin Origin, CreateVolumeRequest Request) Of(CreateVolumeRequest request, ImageWork work, bool isKept = false)
     {
-        if (request is { Parent: not null, Source: not null })
+        if (request is { Parent: { } template, Source: { } copied })
         {
-            throw Refusal.Invalid("a volume can have a parent or be a copy, but not both.");
+            var changes = Copy(copied, work);
+            if (changes.Chain is not [var top, .., { Slot.Role: VolumeRole.Shared } bottom] || bottom.Uuid != work.Find(template).Uuid)
+            {
+                throw Refusal.Invalid("a volume can have a parent or be a copy, but not both, unless the parent is its source's template.");
+            }
+            var (overlay, sized) = Of(request with { Source = null, VirtualSizeBytes = Sized(request.VirtualSizeBytes, top) }, work);
+            return ((On)overlay with { Changes = changes }, sized);
         }
         if (request.Parent is { } below)
         {
@@ -98,6 +108,10 @@ abstract record ImageOrigin
     /// <summary>Keeps the origin's volumes from changing until the result is disposed.</summary>
     public async Task<IAsyncDisposable> KeepAsync(ImageWork work)
     {
+        if (this is On { Changes: { } changes })
+        {
+            return await changes.KeepAsync(work);
+        }
         var (locked, writable) = this switch
         {
             On { IsKept: true } => (work.Locks.Share([]), []),
@@ -126,6 +140,7 @@ abstract record ImageOrigin
     {
         IReadOnlyList<VolumeInfo> chain = this switch
         {
+            On { Changes.Chain: var changed } => changed,
             On { Parent: var parent } => [parent],
             CopyOf { Chain: var copied } => copied,
             _ => [],

@@ -2,7 +2,7 @@ using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary>H13: saves the disks of one guest: all at one instant if it is stopped, and at one instant per domain if it runs.</summary>
+/// <summary>H13: saves the disks of one guest, all at one instant.</summary>
 /// <param name="catalog">Any catalog of the directory.</param>
 sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupCatalog catalog, List<BackupDisk> disks) : IDisposable
 {
@@ -29,10 +29,17 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         // Verifying the chains can take hours, so it comes before any disk is held.
         await PlanAsync();
         List<BackupDisk> stopped = [];
-        foreach (var part in disks.GroupBy(disk => (disk.Url, IsIndivisible ? null : disk.WatchedAs)).Select(part => part.ToList()))
+        var parts = disks.GroupBy(disk => (disk.Url, IsIndivisible ? null : disk.WatchedAs)).Select(part => part.ToList()).ToList();
+        var spread = parts.Where(part => part[0].WatchedAs is not null).GroupBy(part => part[0].WatchedAs).Where(same => same.Count() > 1);
+        foreach (var same in spread.Select(same => same.ToList()).ToList())
+        {
+            parts.RemoveAll(same.Contains);
+            await GuardAsync([.. same.SelectMany(part => part)], () => SaveTogetherAsync(same, progress));
+        }
+        foreach (var part in parts)
         {
             await GuardAsync(part, () => RunningGuest.ChooseAsync(context, part[0].Url, WorkOf(part),
-                live: running => SaveRunningAsync(part, running, progress),
+                live: running => SaveAloneAsync(part, running, progress),
                 stopped: isActive => DeferAsync(part, isActive, stopped), request.On));
         }
         if (stopped is not [])
@@ -115,14 +122,56 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         return false;
     }
 
-    async Task<bool> SaveRunningAsync(List<BackupDisk> part, RunningGuest running, IProgress<double> progress)
+    /// <summary>H13: the tasks fix the disks' content first. Their exports may appear only after they have staged all of that.</summary>
+    async Task<DateTimeOffset> CaptureAsync()
     {
-        // H13: the task fixes the disks' content first. Its exports may appear only after it has staged all of that.
         var taken = context.Clock.GetUtcNow();
         if (runningParts++ == 0)
         {
             await guests.CaptureAsync();
         }
+        return taken;
+    }
+
+    async Task<bool> SaveAloneAsync(List<BackupDisk> part, RunningGuest running, IProgress<double> progress)
+    {
+        ReportQuiescing(await SaveRunningAsync(part, running, await CaptureAsync(), leader: null, progress));
+        return true;
+    }
+
+    /// <param name="parts">The disks of one running guest, by domain.</param>
+    async Task SaveTogetherAsync(List<List<BackupDisk>> parts, IProgress<double> progress)
+    {
+        await using var instant = new SharedInstant(context);
+        var tasks = await instant.TakeAsync([.. parts.Select(part => (part[0].Url, request.On, (GuestWork)WorkOf(part)))]);
+        var turn = 0;
+        // Polling keeps the tasks that wait for their turn from reaching their idle timeout.
+        var waits = tasks.Select((task, at) => task.FollowAsync(null, context.Stop, _ => Volatile.Read(ref turn) >= at)).ToList();
+        try
+        {
+            var taken = await CaptureAsync();
+            for (; turn < parts.Count; Volatile.Write(ref turn, turn + 1))
+            {
+                await GuardAsync(parts[turn], async () =>
+                {
+                    await waits[turn];
+                    await SaveRunningAsync(parts[turn], tasks[turn], taken, instant.Leader, progress);
+                });
+            }
+            ReportQuiescing(instant.Leader!);
+        }
+        finally
+        {
+            // After an interrupt, the waiting tasks are being cancelled.
+            Volatile.Write(ref turn, context.Stop.IsCancellationRequested ? turn : parts.Count);
+            await Task.WhenAny(Task.WhenAll(waits));
+        }
+    }
+
+    /// <param name="leader">Says whether the guest was frozen, if another task has done that.</param>
+    async Task<GuestProgress> SaveRunningAsync(
+        List<BackupDisk> part, RunningGuest running, DateTimeOffset taken, GuestProgress? leader, IProgress<double> progress)
+    {
         var task = await running.FollowAsync(progress, context.Stop, isEnough: now => now.Guest?.Exports is not null);
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(context.Stop);
         // Polling the task keeps it from reaching its idle timeout.
@@ -131,7 +180,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         {
             foreach (var export in task.Guest!.Exports!)
             {
-                await StageRunningAsync(part[0].Domain, export, task, taken, progress);
+                await StageRunningAsync(part[0].Domain, export, task with { Guest = leader ?? task.Guest }, taken, progress);
             }
             await running.Node.FinishBackupAsync(task.Task);
         }
@@ -152,8 +201,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         }
         await following;
         Saved.AddRange(folder.Publish());
-        ReportQuiescing(task.Guest!);
-        return true;
+        return task.Guest!;
     }
 
     void ReportQuiescing(GuestProgress guest)
@@ -205,13 +253,14 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         }
     }
 
+    /// <summary>A domain on local storage has no tasks on running guests, so it cannot take part in their instant.</summary>
     void WarnOfInstants()
     {
         var domains = Saved.Select(one => $"'{one.Disk.Domain.Node.Name}'").Distinct().ToList();
-        if (runningParts > 0 && domains.Count > 1)
+        if (runningParts > 0 && domains.Count > 1 && Saved.DistinctBy(one => one.Manifest.Taken).Count() > 1)
         {
-            context.Warn($"guest '{GuestName}' was running, so its disks in the domains {string.Join(" and ", domains)} were saved at "
-                + "different times. The backup is consistent only per domain");
+            context.Warn($"guest '{GuestName}' was running, and not all of its disks in the domains {string.Join(" and ", domains)} "
+                + "were watched, so they were saved at different times");
         }
     }
 }

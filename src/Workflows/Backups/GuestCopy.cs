@@ -12,7 +12,7 @@ sealed class GuestCopy(string name, Action<string> note)
     static readonly XName[] CharacterDevices = ["serial", "console", "parallel", "channel"];
     static readonly XName[] PortAttributes = ["port", "tlsPort", "websocket"];
 
-    public DomainXml Of(DomainXml original) => PortableXml.Edit(original, copy =>
+    public DomainXml Of(DomainXml original) => PortableXml.Edit(RestartMark.With(original, isMarked: false), copy =>
     {
         RenewIdentity(copy.Root);
         var devices = copy.Root.Elements("devices").Elements().ToList();
@@ -24,6 +24,21 @@ sealed class GuestCopy(string name, Action<string> note)
             cid.ReplaceAttributes(new XAttribute("auto", "yes"));
         }
     });
+
+    /// <summary>A new generation id tells the guest that it has gone back in time. A Windows domain controller depends on that.</summary>
+    public static void RenewGeneration(DomainXml guest) => guest.Root.Element("genid")?.SetValue(Guid.NewGuid());
+
+    /// <summary>A free name for a disk of a guest, which is derived from the guest's name.</summary>
+    public static string DiskName(string guest, string target, IReadOnlySet<string?> taken)
+    {
+        var stem = $"{string.Concat(guest.Replace('@', '_').EnumerateRunes().Take(40))}-{target}";
+        var alias = stem;
+        for (var count = 2; taken.Contains(alias); count++)
+        {
+            alias = $"{stem}-{count}";
+        }
+        return alias;
+    }
 
     void RenewIdentity(XElement root)
     {

@@ -1,6 +1,5 @@
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.VolumeOps;
-using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -13,15 +12,13 @@ namespace OvirtSpm.Workflows.Backups;
 /// <param name="copyName">From <c>--name</c>, or null.</param>
 sealed class GuestRestore(WorkflowContext context, GuestSource source, string? copyName)
 {
-    const string StagedMark = ".restoring-";
-
     readonly GuestArchive archive = source.Archive;
     readonly string name = copyName ?? source.Archive.Definition.Name;
     List<RestoreTarget> domains = [];
 
     List<VolumeReply> Volumes => [.. domains.SelectMany(domain => domain.Volumes)];
 
-    string GuestKey => GuestSource.KeyOf(name);
+    StagedDisks Staging => field ??= new(context, "restore", GuestSource.KeyOf(name));
 
     /// <param name="url">The node of the destination domain, or null to choose among the host's domains.</param>
     public async Task<DefinitionReply> RunAsync(string? url)
@@ -32,7 +29,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         domains = [.. others.Select(other => other.Value).Prepend(chosen).OfType<RestoreTarget>()];
         // A failed attempt may have filled the domain, so its disks decide before the free space does.
         var target = chosen ?? domains.Find(domain => archive.Disks.Any(disk => Staged(disk, domain.Volumes) is not null))
-            ?? domains.Find(domain => domain.Volumes.Any(IsLeftover)) ?? await PlaceAsync(others);
+            ?? domains.Find(domain => domain.Volumes.Any(Staging.IsLeftover)) ?? await PlaceAsync(others);
         await using var node = context.Connect(target.Url!);
         var guest = await node.Steps.FindAsync(name);
         // An interrupted run may have registered the guest without renaming its disks.
@@ -115,39 +112,14 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         }
     }
 
-    /// <summary>Deletes the disks that failed restores of this guest have left, unless something has begun to use them.</summary>
     /// <param name="keepsStaged">Keeps those that this run can reuse.</param>
     async Task DeleteLeftoversAsync(string url, bool keepsStaged)
     {
         await using var node = context.Connect(url);
         // Version 1.1.0 ended a UUID with the key of the disk.
-        await GuestSource.EndUploadsAsync(node, [GuestKey, .. archive.Disks.Select(KeyOf)]);
-        var disks = DiskSummary.Of(await node.AskAsync(new ListVolumesRequest()));
-        var reused = archive.Disks.Where(_ => keepsStaged).Select(StagedAliasOf).ToHashSet();
-        var leftovers = disks.Select(disk => disk.Top).Where(top => IsLeftover(top) && !reused.Contains(top.Alias!)).ToList();
-        if (leftovers is [])
-        {
-            return;
-        }
-        var used = (await GuestLookup.ReadAsync(context, node, disks)).SelectMany(guest => guest.Disks).Select(disk => disk.Volume);
-        foreach (var leftover in leftovers.ExceptBy(used, top => top.Volume))
-        {
-            var (users, silent) = await DependentGuests.InPoolAsync(context.Connect, node, leftover.Volume);
-            if (users is not [])
-            {
-                continue;
-            }
-            if (silent is not [])
-            {
-                context.Warn($"it is unknown whether a guest on {string.Join(", ", silent)} uses '{leftover.Alias}'");
-            }
-            await node.AskAsync(new DeleteVolumeRequest(leftover.Volume));
-            context.Note($"deleted '{leftover.Alias}', which a failed restore of this guest had left");
-        }
+        await GuestSource.EndFillingAsync(node, [.. archive.Disks.Select(KeyOf)]);
+        await Staging.DeleteLeftoversAsync(node, keepsStaged ? [.. archive.Disks.Select(StagedAliasOf)] : []);
     }
-
-    bool IsLeftover(VolumeReply volume) => volume is { State: "ready", Parent: null, ActiveOn: [], Protected: not true, Alias: { } alias }
-        && VolumePart.IsTop(volume) && alias.Contains(StagedMark, StringComparison.Ordinal) && GuestSource.HasKey(volume.Volume, GuestKey);
 
     async Task RequireSpaceAsync(RestoreTarget target)
     {
@@ -164,7 +136,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         using var content = await source.OpenAsync(disk);
         var format = source.ManifestOf(disk)!.Format == "raw" ? "raw" : "cow";
         var request = new CreateVolumeRequest(
-            GuestSource.NewUuid(GuestKey), null, 0, format, StagedAliasOf(disk), Request: new RequestIds(0, Guid.NewGuid()).Next(),
+            Staging.NewUuid(), null, 0, format, StagedAliasOf(disk), Request: new RequestIds(0, Guid.NewGuid()).Next(),
             Unique: true);
         await using var pool = target.OpenTransfer(context.Connect);
         return await context.WithBarAsync($"restoring {disk.Target}", progress =>
@@ -173,7 +145,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
 
     string KeyOf(ArchivedDisk disk) => GuestSource.KeyOf($"{name} {disk.Target} {disk.Image} {disk.Id}");
 
-    string StagedAliasOf(ArchivedDisk disk) => $"{disk.Target}{StagedMark}{KeyOf(disk)}";
+    string StagedAliasOf(ArchivedDisk disk) => Staging.AliasOf(disk.Target, KeyOf(disk));
 
     VolumeReply? Staged(ArchivedDisk disk, IEnumerable<VolumeReply> volumes) =>
         volumes.FirstOrDefault(volume => volume.State == "ready" && volume.Alias == StagedAliasOf(disk));
@@ -186,12 +158,6 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         {
             return former;
         }
-        var stem = $"{string.Concat(name.Replace('@', '_').EnumerateRunes().Take(40))}-{disk.Target}";
-        var alias = stem;
-        for (var count = 2; taken.Contains(alias); count++)
-        {
-            alias = $"{stem}-{count}";
-        }
-        return alias;
+        return GuestCopy.DiskName(name, disk.Target, taken);
     }
 }

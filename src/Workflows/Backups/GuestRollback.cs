@@ -1,5 +1,4 @@
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -116,7 +115,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
             await using var node = context.Connect(domain.Url!);
             // A disk that is gone returns under its former volume UUID.
             var absent = formerUuids.Except(domain.Volumes.Select(volume => volume.Volume));
-            await GuestSource.EndUploadsAsync(node, [.. archive.Disks.Select(KeyOf), .. absent]);
+            await GuestSource.EndFillingAsync(node, [.. archive.Disks.Select(KeyOf), .. absent]);
         }
     }
 
@@ -155,28 +154,13 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
     {
         foreach (var inDomain in replacements.GroupBy(one => one.Home, one => one.Disk))
         {
-            await using var node = context.Connect(inDomain.Key.Url!);
-            var others = (await GuestLookup.ReadAsync(context, node, DiskSummary.Of(inDomain.Key.Volumes)))
-                .Where(user => user.Uuid != archive.Definition.Uuid).ToList();
+            var others = new OtherUsers(context, inDomain.Key.Url!, inDomain.Key.Volumes, name, archive.Definition.Uuid);
             foreach (var disk in inDomain)
             {
-                // This host also knows a namesake of the guest, which the other hosts report only by name.
-                var (everywhere, silent) = await DependentGuests.InPoolAsync(context.Connect, node, disk.Volume);
-                var user = others.Find(one => one.Disks.Any(used => used.Volume == disk.Volume))?.Name
-                    ?? everywhere.Find(one => one.Guest != name)?.Guest;
-                if (user is not null)
+                if (await others.FindAsync(disk) is { } user)
                 {
                     throw Refusal.Conflict($"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced: guest '{user}' uses it too. "
                         + "Detach it there, or restore a copy with --name.");
-                }
-                if (everywhere.Find(one => one.State == GuestUserReply.Saved) is { Host: var host })
-                {
-                    throw Refusal.Conflict($"guest '{name}' is saved on '{host}'. Start it there and shut it down, or discard its memory "
-                        + $"with {Advice.DiscardSavedMemory(name)}.");
-                }
-                if (silent is not [])
-                {
-                    context.Warn($"it is unknown whether a guest on {string.Join(", ", silent)} uses '{disk.Alias ?? disk.Volume}' too");
                 }
             }
         }

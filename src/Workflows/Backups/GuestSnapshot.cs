@@ -1,26 +1,48 @@
 using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Backups;
 
-/// <summary><c>spm snapshot create --guest</c>: takes one snapshot of a guest's disks in a domain, whether it runs or not.</summary>
+/// <summary><c>spm snapshot create --guest</c>: takes one snapshot of a guest's disks, without a record, whether it runs or not.</summary>
 /// <param name="url">A node of the domain; null for an offline command, which is refused.</param>
 /// <param name="on">The guest's host; null for that of the node.</param>
 sealed class GuestSnapshot(WorkflowContext context, string? url, string? on)
 {
-    public static IEnumerable<string> WritableVolumesOf(GuestUserReply guest) =>
-        guest.Disks.Where(disk => !disk.ReadOnly).Select(disk => disk.Volume).OfType<string>().Distinct();
+    /// <summary>Like <see cref="RunAsync"/>, in whichever of the context's domains the guest has disks.</summary>
+    public async Task<TaskReply> RunEverywhereAsync(GuestWork.Snapshot work)
+    {
+        var domains = await GuestDomains.FindAsync(context, work.Guest!, on);
+        if (domains.Count < 2)
+        {
+            return await new GuestSnapshot(context, domains.Select(one => one.Domain.Url).FirstOrDefault(url), on).RunAsync(work);
+        }
+        var volumes = domains.SelectMany(one => one.Value!).ToHashSet();
+        var disks = (await PoolDisks.ReadAsync(context)).All.Where(disk => volumes.Contains(disk.Top.Volume)).ToList();
+        var snapshot = new SpreadSnapshot(context, work.Name);
+        snapshot.RefuseTakenName(disks);
+        try
+        {
+            return await snapshot.TakeAsync(disks, work.Quiesce);
+        }
+        catch (Exception failed) when (failed is Refusal or OperationCanceledException)
+        {
+            await snapshot.TryRemoveAsync(disks);
+            throw;
+        }
+    }
 
     public async Task<TaskReply> RunAsync(GuestWork.Snapshot work)
     {
         var guest = url is null || work.Disks is [_, ..] ? null : await TryFindAsync(work.Guest!);
+        string[] volumes = guest is null ? [] : [.. GuestDomains.WritableVolumesOf(guest)];
         TaskReply done;
         try
         {
             done = await RunningGuest.OnGuestAsync(context, url, work, running => running.FollowAsync(), on);
         }
-        catch (Refusal unwatched) when (unwatched.Code == RefusalCode.NotFound && guest is not null && WritableVolumesOf(guest).Any())
+        catch (Refusal unwatched) when (unwatched.Code == RefusalCode.NotFound && volumes is not [])
         {
-            done = await TakeByDisksAsync([.. WritableVolumesOf(guest)], work);
+            done = await TakeByDisksAsync(volumes, work);
         }
         if (guest?.LocalDisks is { } omitted)
         {

@@ -62,12 +62,12 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
 
     public static bool HasKey(string volume, string key) => volume.EndsWith(key, StringComparison.Ordinal);
 
-    /// <summary>The SPM would keep the upload of a killed run, with its space and its alias, until it times out.</summary>
-    public static async Task EndUploadsAsync(NodeClient node, IReadOnlyList<string> keys)
+    /// <summary>The SPM would keep the upload or copy of a killed run, with its space and its alias, until it times out.</summary>
+    public static async Task EndFillingAsync(NodeClient node, IReadOnlyList<string> keys)
     {
         foreach (var task in await node.TasksAsync())
         {
-            if (task is { Kind: "upload", HasEnded: false } && keys.Any(key => HasKey(task.Volume, key)))
+            if (task is { Kind: "upload" or "copy", HasEnded: false } && keys.Any(key => HasKey(task.Volume, key)))
             {
                 await node.EndTaskAsync(task.Task);
             }
@@ -119,8 +119,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     {
         var unsaved = new UnsavedDisks(context, domains, archive.Definition, isCopy);
         var copy = DomainXml.Parse($"{definition.Root}");
-        // A new generation id tells the guest that it has gone back in time. A Windows domain controller depends on that.
-        copy.Root.Element("genid")?.SetValue(Guid.NewGuid());
+        GuestCopy.RenewGeneration(copy);
         foreach (var disk in copy.Disks)
         {
             if (disk.Element.Element("source") is not { } source)

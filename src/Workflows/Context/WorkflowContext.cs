@@ -6,6 +6,9 @@ namespace OvirtSpm.Workflows.Context;
 /// <param name="Connect">Opens clients with the rights of the user who asked for the operation.</param>
 sealed record WorkflowContext(ConnectNode Connect)
 {
+    /// <summary>H9: opens clients for the steps on a guest's record, whose XML and firmware state the user may not see.</summary>
+    public ConnectNode ConnectAsNode { get; init; } = Connect;
+
     /// <summary>The domains that the operation may consider besides the one that it was given.</summary>
     public DomainSet Domains { get; init; } = new([]);
 
@@ -30,6 +33,10 @@ sealed record WorkflowContext(ConnectNode Connect)
 
     /// <summary>Runs a part of the operation with its own progress bar. If null, the parts report to <see cref="Progress"/>.</summary>
     public Func<string, Func<IProgress<double>, Task>, Task>? ShowBar { get; init; }
+
+    /// <summary>A node that was started without the host's settings has only its own domain.</summary>
+    public WorkflowContext WithDomainAt(string url) =>
+        Domains.NameAt(url) is not null ? this : this with { Domains = new([new DomainNode(DomainSet.First, url)]) };
 
     public void Note(string text) => Progress.Note(text);
 

@@ -15,6 +15,11 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         MoveDiskRequest => "move",
         DrainDomainRequest => "drain",
         DrainLunRequest => DeviceDrain.Kind,
+        CloneGuestRequest => "guest-clone",
+        DeleteGuestRequest => "guest-delete",
+        SnapshotGuestRequest => "guest-snapshot",
+        DeleteGuestSnapshotRequest => "guest-merge",
+        RevertGuestRequest => "guest-revert",
         _ => null,
     };
 
@@ -80,6 +85,11 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
             var watch = new TaskWatch(Node, task, context.Clock);
             ended = await (task.CanCancel ? watch.FollowAsync(context.Progress, context.Stop) : FollowWithoutCancellingAsync(watch));
         }
+        // The answer to a repeated request about a whole guest has no volume.
+        if (task.Details?.Changed is not null)
+        {
+            return ended;
+        }
         // A new SPM knows from the journal that the task is done, but not its result.
         if (task.Kind == "delete")
         {
@@ -136,7 +146,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
             case MoveDiskRequest asked:
                 return await MoveAsync(asked);
             case DrainDomainRequest asked:
-                await new DomainDrain(WithOwnDomain(), Node).RunAsync(asked);
+                await new DomainDrain(context.WithDomainAt(Node.Address), Node).RunAsync(asked);
                 return null;
             default:
                 await new DeviceDrain(context, Node, ((DrainLunRequest)request).Device).RunAsync();
@@ -146,13 +156,9 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
 
     async Task<VolumeReply> MoveAsync(MoveDiskRequest asked)
     {
-        var target = WithOwnDomain().Domains.Get(asked.To ?? "");
+        var target = context.WithDomainAt(Node.Address).Domains.Get(asked.To ?? "");
         var pair = new DomainPair(context, Node.Address, target.Url) { DropsInternalSnapshots = asked.DropInternalSnapshots };
         await pair.RefuseNamesakeAsync(asked.Disk, target.Name);
         return await pair.MoveAsync(asked.Disk, asked.BytesPerSecond, needsSnapshots: true);
     }
-
-    /// <summary>A node that was started without the host's settings has only its own domain.</summary>
-    WorkflowContext WithOwnDomain() => context.Domains.NameAt(Node.Address) is not null
-        ? context : context with { Domains = new([new DomainNode(DomainSet.First, Node.Address)]) };
 }

@@ -11,7 +11,7 @@ namespace OvirtSpm.Workflows.Disks;
 /// <remarks>A task with several steps is kept only in memory. If the node stops, repeating the request completes the work.</remarks>
 /// <param name="self">The address of this node's API.</param>
 /// <param name="readDomains">Reads the host's domains, which may change while the node runs.</param>
-sealed class DiskService(INodeService node, string self, Func<DomainSet> readDomains) : IDiskService
+sealed class DiskService(INodeService node, string self, Func<DomainSet> readDomains, IGuestOperations guests) : IDiskService
 {
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
@@ -111,7 +111,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
     {
         try
         {
-            foreach (var disk in ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
+            foreach (var disk in request is GuestRequest ? [] : ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
             {
                 await ShortPrefixRule.CheckAsync(own, disk, onlyReads: request is CloneDiskRequest);
             }
@@ -138,6 +138,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         {
             CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
             MoveDiskRequest asked => (asked.Disk, asked.To),
+            GuestRequest asked => (await guests.CheckAsync(ContextOf(caller), asked), $"{RequestDigest.Of(asked with { Disk = "" })}"),
             DrainDomainRequest asked => (node.Status().Domain, string.Join(' ', (asked.To ?? []).Order())),
             DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
             _ => (request.Disk, ""),
@@ -163,7 +164,8 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         await using var own = context.Connect(self);
         try
         {
-            var result = (await new DiskRunner(context, own).RunAsync(request)).Result;
+            var result = request is GuestRequest whole ? await guests.RunAsync(context, whole)
+                : (await new DiskRunner(context, own).RunAsync(request)).Result;
             await new RepeatedRequests(own).FinishAsync(request, result);
             return result ?? new object();
         }
@@ -185,9 +187,12 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
 
     TaskReply WithDetails(TaskReply task) => task with { Details = details.GetValueOrDefault(task.Task)?.Details ?? new([]) };
 
-    /// <summary>Every client acts for the caller, so that no step runs with the node's own rights.</summary>
-    static WorkflowContext ContextOf(Caller caller, bool waitsForFailover = false) =>
-        new((url, timeout, spm) => new NodeClient(url, timeout, spm: spm) { WaitsForFailover = waitsForFailover }.For(caller));
+    /// <summary>Every client acts for the caller, so that no step on a disk runs with the node's own rights.</summary>
+    public static WorkflowContext ContextOf(Caller caller, bool waitsForFailover = false)
+    {
+        ConnectNode asNode = (url, timeout, spm) => new NodeClient(url, timeout, spm: spm) { WaitsForFailover = waitsForFailover };
+        return new((url, timeout, spm) => asNode(url, timeout, spm).For(caller)) { ConnectAsNode = asNode };
+    }
 
     async Task<T> ForAsync<T>(Caller caller, Func<WorkflowContext, NodeClient, Task<T>> act)
     {

@@ -10,6 +10,14 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
 {
     public static string NewId() => new RequestIds(0, Guid.NewGuid()).Next();
 
+    public static void CheckQuiesce(string quiesce)
+    {
+        if (quiesce is not ("off" or "try" or "must"))
+        {
+            throw Refusal.Invalid($"'quiesce' is '{quiesce}', but must be off, try or must.");
+        }
+    }
+
     public Task<TaskReply> BeginAsync(DiskRequest request) => (request with { Request = request.Request ?? NewId() }) switch
     {
         CreateDiskRequest { SizeBytes: 0, Template: null } or ResizeDiskRequest { SizeBytes: 0 } =>
@@ -72,10 +80,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
 
     Task<TaskReply> SnapshotAsync(SnapshotDiskRequest asked)
     {
-        if (asked.Quiesce is not ("off" or "try" or "must"))
-        {
-            throw Refusal.Invalid($"'quiesce' is '{asked.Quiesce}', but must be off, try or must.");
-        }
+        CheckQuiesce(asked.Quiesce);
         var live = new GuestWork.Snapshot(asked.Name, asked.Quiesce) { Disks = [asked.Disk, .. asked.With ?? []] };
         return ChooseAsync(asked.Disk, asked.Request!, live, () => new VolumeChange.CreateSnapshot(asked.Name, asked.With));
     }

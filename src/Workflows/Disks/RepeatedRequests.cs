@@ -16,6 +16,7 @@ sealed class RepeatedRequests(IStoragePool pool)
         var task = new TaskReply(request.Request!, KindOf(request), volume, "done", Progress: 1, CanCancel: false, Result: known.Result);
         return request switch
         {
+            GuestRequest => task with { Details = new([]) { Changed = false } },
             DeleteDiskRequest => task with { Result = null, Deleted = new DeleteVolumeReply(volume, 0, 0) },
             _ when known.Result is not null => task,
             DeleteSnapshotRequest or CompactDiskRequest => task with { Result = await TopAsync(request.Disk) },

@@ -36,6 +36,18 @@ static class DomainQuery
             return await ask(node).WaitAsync(stop);
         }, timeout, ProbeOf(connect));
 
+    public static bool IsSilent(Refusal? failure) => failure is { Code: not (RefusalCode.NotFound or RefusalCode.Unsupported) };
+
+    /// <summary>Fails if a domain did not respond, because the name might also exist there.</summary>
+    public static void RefuseSilent<T>(IEnumerable<Answer<DomainNode, T>> answers, string what)
+    {
+        if (answers.FirstOrDefault(answer => IsSilent(answer.Failure)) is { Failure: { } why } silent)
+        {
+            throw new Refusal(why.Code, $"{what} cannot be looked up in domain '{silent.Domain.Name}': {why.Message} "
+                + "Nothing was changed. Specify the domain with --domain.");
+        }
+    }
+
     public static Func<DomainNode, CancellationToken, Task> ProbeOf(ConnectNode connect) => async (domain, stop) =>
     {
         await using var node = connect(domain.Url);

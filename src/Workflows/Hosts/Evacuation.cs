@@ -1,34 +1,41 @@
 using OvirtSpm.Monitor.Guests;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Hosts;
 
-/// <param name="Result"><c>migrated</c>, <c>started</c> or <c>left</c>.</param>
-sealed record EvacuatedGuest(string Guest, string Result, string? Error = null);
+/// <param name="Result">One of the constants.</param>
+sealed record EvacuatedGuest(string Guest, string Result, string? Error = null)
+{
+    public const string Migrated = "migrated", Started = "started", Left = "left", Stayed = "stayed";
 
+    /// <summary>The host that runs the guest now; null if it was left.</summary>
+    public string? Host { get; init; }
+}
+
+/// <param name="Target">Null if the guests were spread.</param>
 /// <param name="Failure">Why the host is not known to be free of guests; null if it is.</param>
-sealed record EvacuationResult(string Target, IReadOnlyList<EvacuatedGuest> Guests, Refusal? Failure)
+sealed record EvacuationResult(string? Target, IReadOnlyList<EvacuatedGuest> Guests, Refusal? Failure)
 {
     /// <summary>How to return the host to service; null if it did not enter maintenance mode.</summary>
     public string? WayBack { get; init; }
 }
 
-/// <summary>Moves a host's guests to another host, one at a time. It keeps no state, and can be repeated.</summary>
+/// <summary>Moves a host's guests to other hosts, one at a time. It keeps no state, and can be repeated.</summary>
 /// <remarks>It only requests migrations and starts. R10, R11 and F2 keep a guest from running twice.</remarks>
 /// <param name="nodes">This host's node of each domain.</param>
 /// <param name="virsh">Null if virsh is not installed.</param>
 sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, RunVirsh? virsh, string transport)
 {
-    static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(20), RetryDelay = TimeSpan.FromSeconds(3);
+    static readonly TimeSpan ReplyTimeout = PoolLibvirt.ReplyTimeout, RetryDelay = TimeSpan.FromSeconds(3);
 
     readonly List<EvacuatedGuest> outcomes = [];
     readonly List<GuestReply> watched = [];
     readonly List<(string Node, DefinitionReply Guest)> registered = [];
     readonly long began = context.Clock.GetTimestamp();
-    string source = "", target = "";
-    bool isInMaintenance;
-
-    /// <summary>The host that runs the command, if <c>nodes</c> are its own.</summary>
-    string? here;
+    PoolLibvirt hosts = null!;
+    string source = "";
+    string? target;
+    bool isInMaintenance, hasNotedHome;
 
     /// <summary>Why a node of the source host did not respond; null if all did.</summary>
     string? silence;
@@ -39,7 +46,12 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     /// <summary>Whether a QEMU process runs on the machine that runs the command.</summary>
     public Func<bool> RunsQemu { get; init; } = QemuProcesses.AnyRuns;
 
-    public async Task<EvacuationResult> RunAsync(string host, string to)
+    /// <summary>Whether the node's domain is shared, and has that host.</summary>
+    public static async Task<bool> IsMemberAsync(NodeClient node, string host) =>
+        (await node.HostsAsync()).Any(one => one.Name == host) && !LocalDomain.Is((await node.AskAsync(new GetDomainRequest())).Kind);
+
+    /// <param name="to">Null spreads the guests, the largest first, by the hosts' free memory.</param>
+    public async Task<EvacuationResult> RunAsync(string host, string? to)
     {
         await ChooseHostsAsync(host, to);
         if (await ClusterManager.StandbyCommandAsync(source) is { } standby)
@@ -53,7 +65,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         }
         foreach (var guest in watched.DistinctBy(guest => guest.Qmp).Where(guest => !IsOfLibvirt(guest)))
         {
-            Add(new(guest.Name, "left", "libvirt does not manage it. Use 'spm guest migrate'."));
+            Add(new(guest.Name, EvacuatedGuest.Left, "libvirt does not manage it. Use 'spm guest migrate' with --qmp."));
         }
         var isUp = silence is null || watched is not [];
         if (isUp)
@@ -78,44 +90,31 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
             await (await listing is null ? FindActiveDisksAsync() : Task.CompletedTask);
         }
         var isAlive = listing is { IsCompletedSuccessfully: true, Result: not null };
+        var bringBack = hasNotedHome ? " --bring-back" : "";
         return new(target, outcomes, await DescribeFailureAsync(isAlive))
         {
-            WayBack = isInMaintenance ? $"'{source}' is in maintenance mode. {WayBackFor(source)}" : null,
+            WayBack = isInMaintenance ? $"'{source}' is in maintenance mode. {PoolLibvirt.WayBackFor(source)}{bringBack}" : null,
         };
     }
 
-    static string WayBackFor(string host) => $"To return it to service, run: spm host maintenance {Shell.Word(host)} off";
-
     static bool IsOfLibvirt(GuestReply guest) => LibvirtAddress.DomainOf(guest.Qmp) is not null;
 
-    async Task ChooseHostsAsync(string host, string to)
+    async Task ChooseHostsAsync(string host, string? to)
     {
-        await using var node = context.Connect(nodes[0], ReplyTimeout);
-        var hosts = await node.HostsAsync();
-        HostReply Find(string name) => hosts.Where(one => one.Name == name || $"{one.HostId}" == name).MaxBy(one => one.State == "live")
-            ?? throw Refusal.NotFound($"the pool has no host '{name}'. 'spm host list' shows its hosts.");
-        (source, target) = (Find(host).Name, Find(to).Name);
-        if (source == target)
+        hosts = await PoolLibvirt.ReadAsync(context, nodes[0], virsh, transport);
+        source = hosts.Find(host).Name;
+        if (to is not null && hosts.Find(to).Name == source)
         {
-            throw Refusal.Invalid($"'{target}' is the host to evacuate. Choose another --to.");
+            throw Refusal.Invalid($"'{source}' is the host to evacuate. Choose another --to.");
         }
-        if (Find(to).Maintenance)
-        {
-            throw Refusal.Invalid($"'{target}' is in maintenance, so it receives no guests. {WayBackFor(target)}");
-        }
-        if (node.Address.StartsWith(LocalSocket.Scheme, StringComparison.Ordinal) || ThisHost.IsHere(node.Address))
-        {
-            here = (await node.StatusAsync()).Name;
-        }
-        // This fails if the target does not respond.
-        await node.OnAsync(target);
+        target = to is null ? null : await hosts.RequireReceiverAsync(context, to);
     }
 
     /// <summary>Also collects the guests that the domain knows on the source host.</summary>
     async Task BeginMaintenanceAsync(string url)
     {
         await using var node = context.Connect(url, ReplyTimeout);
-        if ((await node.HostsAsync()).All(one => one.Name != source) || LocalDomain.Is((await node.AskAsync(new GetDomainRequest())).Kind))
+        if (!await IsMemberAsync(node, source))
         {
             return;
         }
@@ -133,94 +132,108 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         }
     }
 
-    HostLibvirt LibvirtOf(string host) => new(virsh!, host == here ? "qemu:///system" : $"qemu+{transport}://{host}/system");
-
     /// <summary>Only libvirt knows all of the host's guests, so it is asked first and last.</summary>
     async Task MigrateAllAsync()
     {
-        if (virsh is null)
+        if (virsh is null && !watched.Exists(IsOfLibvirt))
         {
-            if (watched.Exists(IsOfLibvirt))
-            {
-                throw Refusal.Unavailable("virsh is not installed; install the package libvirt-clients.");
-            }
-            if (source != here)
+            if (source != hosts.Here)
             {
                 context.Warn($"virsh is not installed, so libvirt guests without disks in the pool may still run on '{source}'.");
             }
             return;
         }
-        var (from, to) = (LibvirtOf(source), LibvirtOf(target));
-        string[] persistent;
+        var from = hosts.LibvirtOf(source);
+        Departure departure;
         try
         {
-            persistent = await from.ListAsync("--persistent");
+            departure = await Departure.OpenAsync(context, hosts, source);
         }
         catch (Refusal down) when (!ShowsGuests())
         {
             context.Warn($"libvirt does not respond, so guests without disks in the pool may still run on '{source}': {down.Message}");
             return;
         }
-        var autostart = await from.ListAsync("--autostart");
         foreach (var guest in await from.ListAsync("--inactive", "--with-managed-save"))
         {
             context.Warn($"guest '{guest}' stays on '{source}' with its saved memory, which a start on another host makes unusable.");
         }
-        foreach (var guest in await from.ListAsync())
+        foreach (var guest in await InTurnAsync(departure, await from.ListAsync()))
         {
-            await TryAsync(guest, "migrated", async () =>
-            {
-                if (registered.Find(one => one.Guest.Name == guest).Guest?.Hosts is { } allowed && !allowed.Contains(target))
-                {
-                    throw Refusal.Conflict($"{Advice.AllowHost(guest, allowed, target)}.");
-                }
-                await from.MigrateAsync(guest, to, movesDefinition: persistent.Contains(guest));
-                if (autostart.Contains(guest))
-                {
-                    await CarryAutostartAsync(guest, to);
-                }
-            });
+            await TryAsync(guest, EvacuatedGuest.Migrated, () => departure.MigrateAsync(guest, RecordOf(guest), target));
         }
         foreach (var guest in (await from.ListAsync()).Where(guest => !outcomes.Exists(one => one.Guest == guest && one.Error is not null)))
         {
             outcomes.RemoveAll(one => one.Guest == guest);
-            Add(new(guest, "left", "it was started during the evacuation."));
+            Add(new(guest, EvacuatedGuest.Left, "it was started during the evacuation."));
         }
     }
 
     /// <summary>Guests outlive libvirtd, so its silence does not show that a host is idle.</summary>
-    bool ShowsGuests() => watched.Exists(IsOfLibvirt) || (source == here && RunsQemu());
+    bool ShowsGuests() => watched.Exists(IsOfLibvirt) || (source == hosts.Here && RunsQemu());
 
-    async Task CarryAutostartAsync(string guest, HostLibvirt to)
+    DefinitionReply? RecordOf(string guest) => registered.Find(one => one.Guest.Name == guest).Guest;
+
+    /// <summary>Small guests still fit after the large ones.</summary>
+    async Task<IEnumerable<string>> InTurnAsync(Departure departure, string[] guests)
     {
+        Dictionary<string, long> sizes = [];
+        foreach (var guest in guests.Where(_ => target is null))
+        {
+            try
+            {
+                sizes[guest] = (await departure.MemoryOfAsync(guest, RecordOf(guest))).Bytes;
+            }
+            catch (Refusal)
+            {
+                // Its migration reports the cause.
+            }
+        }
+        return guests.OrderByDescending(sizes.GetValueOrDefault);
+    }
+
+    /// <summary>A guest that is on its way around a host in maintenance keeps that one as its home.</summary>
+    async Task NoteHomeAsync(DefinitionReply guest)
+    {
+        if (hosts.Hosts.Any(host => host.Name == guest.Home && host.Name != source && host.Maintenance))
+        {
+            return;
+        }
         try
         {
-            await to.EnableAutostartAsync(guest);
+            await using var node = context.Connect(nodes[0], ReplyTimeout);
+            await node.SetGuestAsync($"{guest.Uuid}", new() { Home = source });
+            hasNotedHome = true;
         }
-        catch (Refusal failed)
+        catch (Refusal failed) when (failed.Reason != GuestRequest.NotUpgraded && !failed.IsUnknownRoute)
         {
-            context.Warn($"guest '{guest}' has lost its autostart flag. Run {Advice.EnableAutostart(guest)} on '{target}': "
-                + failed.Message);
+            context.Warn($"--bring-back will not return guest '{guest.Name}': {failed.Message}");
+        }
+        catch (Refusal)
+        {
+            // A pool that is being upgraded stores no home.
         }
     }
 
     async Task StartRegisteredAsync()
     {
-        foreach (var (url, guest) in registered)
+        foreach (var (url, guest) in registered.OrderByDescending(one => target is null ? one.Guest.MemoryBytes : 0))
         {
             // A start on another host would make saved memory unusable.
             var isOff = guest is { State: DefinitionReply.Stopped or DefinitionReply.Stopping } or { Down: DownCause.Saved };
             if (!isOff && !outcomes.Exists(done => done.Guest == guest.Name))
             {
-                await TryAsync(guest.Name, "started", () => StartAsync(url, guest));
+                await TryAsync(guest.Name, EvacuatedGuest.Started, () => StartAsync(url, guest));
             }
         }
     }
 
-    async Task StartAsync(string url, DefinitionReply guest)
+    /// <returns>The guest's new host.</returns>
+    async Task<string> StartAsync(string url, DefinitionReply guest)
     {
+        var host = target ?? (await new HostLoads(context, url).ChooseAsync(guest.Name, HostLoads.MemoryOf(guest), guest, source))[0];
         await using var node = context.Connect(url);
-        await node.OnAsync(target);
+        await node.OnAsync(host);
         // The failed host may have been the SPM, whose successor must first take over.
         var patience = TimeSpan.FromSeconds((await node.StatusAsync()).FailoverBoundSeconds) + 2 * FenceAgents.Limit;
         for (var isFirst = true; ; isFirst = false)
@@ -231,7 +244,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
                 {
                     context.Warn(warning);
                 }
-                return;
+                return host;
             }
             catch (Refusal later) when (later.Reason == AttachRequest.HostSilent && context.Clock.GetElapsedTime(began) < patience)
             {
@@ -249,7 +262,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     {
         foreach (var guest in running ?? [])
         {
-            Add(new(guest, "left", $"it runs on '{source}', whose node does not respond. Start that node."));
+            Add(new(guest, EvacuatedGuest.Left, $"it runs on '{source}', whose node does not respond. Start that node."));
         }
     }
 
@@ -258,7 +271,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     {
         foreach (var disk in await ActiveDisksAsync())
         {
-            Add(new(disk, "left", $"this disk is active on '{source}', so its guest may still run."));
+            Add(new(disk, EvacuatedGuest.Left, $"this disk is active on '{source}', so its guest may still run."));
         }
     }
 
@@ -281,7 +294,8 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     {
         try
         {
-            return virsh is null ? null : await LibvirtOf(source).ListAsync().WaitAsync(ReplyTimeout, context.Clock, context.Stop);
+            return virsh is null ? null
+                : await hosts.LibvirtOf(source).ListAsync().WaitAsync(ReplyTimeout, context.Clock, context.Stop);
         }
         catch (Exception down) when (down is Refusal or TimeoutException)
         {
@@ -289,17 +303,17 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         }
     }
 
-    async Task TryAsync(string guest, string result, Func<Task> move)
+    async Task TryAsync(string guest, string result, Func<Task<string>> move)
     {
         context.Stop.ThrowIfCancellationRequested();
         try
         {
-            await move();
-            Add(new(guest, result));
+            await (RecordOf(guest) is { } record ? NoteHomeAsync(record) : Task.CompletedTask);
+            Add(new(guest, result) { Host = await move() });
         }
         catch (Refusal failed)
         {
-            Add(new(guest, "left", failed.Message));
+            Add(new(guest, EvacuatedGuest.Left, failed.Message));
         }
     }
 

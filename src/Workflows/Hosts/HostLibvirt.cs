@@ -24,6 +24,8 @@ sealed class HostLibvirt(RunVirsh virsh, string uri)
         return RunAsync(["migrate", "--live", "--auto-converge", .. definition, "--domain", guest, "--desturi", target.Uri]);
     }
 
+    public Task<string> DumpAsync(string guest) => RunAsync(["dumpxml", "--domain", guest]);
+
     public Task EnableAutostartAsync(string guest) => RunAsync(["autostart", "--domain", guest]);
 
     Task<string> RunAsync(string[] words) => virsh([$"--connect={uri}", .. words]);

@@ -5,7 +5,7 @@ using System.Xml.Linq;
 
 namespace OvirtSpm.Workflows.Hosts;
 
-/// <summary>Compares Pacemaker's configuration with the recipe in docs/guides/high-availability.md, for <c>spm doctor</c>.</summary>
+/// <summary>Compares Pacemaker's configuration with the recipe in docs/guides/pacemaker.md, for <c>spm doctor</c>.</summary>
 sealed partial class PacemakerCheck(XElement cib)
 {
     const string Place = "pacemaker";

@@ -17,6 +17,13 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitio
 
     public Task<DefinitionReply> SetAsync(string guest, GuestSettingsRequest request) => Task.FromResult(registered);
 
+    public Task<RecordStepReply> StepAsync(string guest, RecordStep step) =>
+        Task.FromResult(new RecordStepReply(new(registered, [], [], IsDefinedHere: true)));
+
+    public Task<bool> IsKnownAsync(string guest) => Task.FromResult(false);
+
+    public Task<HostLoadReply> LoadAsync(string? guest) => Task.FromResult(new HostLoadReply(0, 0, 1 << 30, 0, HasLibvirt: true));
+
     public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) => Task.FromResult(new PowerOffReply(Runs: false));
 
     public Task<DefinitionReply> RereadAsync(string guest) => Task.FromResult(registered);

@@ -32,6 +32,8 @@ sealed class ScriptedGuestTasks : IGuestTasks
 
     public TaskReply Cancel(string task) => backup;
 
+    public Task<TaskReply> AdvanceAsync(string task, int stage) => Task.FromResult(backup);
+
     public TaskReply Finish(string task) => backup;
 
     public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => Task.FromResult(new ActivateVolumeReply(reference, "/s", false, 1, 2, "driver=nbd", []));

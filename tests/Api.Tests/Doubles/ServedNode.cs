@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using OvirtSpm.Api.Http;
 using OvirtSpm.SpmNode.Composition;
+using OvirtSpm.Workflows.WholeGuests;
 
 namespace OvirtSpm.Api.Tests;
 
@@ -16,7 +17,8 @@ sealed class ServedNode : IAsyncDisposable
     {
         this.listener = listener;
         Url = $"http://{listener.LocalEndPoint}";
-        (doors ??= new()).Disks = new Workflows.Disks.DiskService(node, Url, () => new([]));
+        (doors ??= new()).Disks = new Workflows.Disks.DiskService(node, Url, () => new([]), new GuestOperations(Url));
+        doors.Guests = new WholeGuestService(node, Url, () => new([]));
         app = ApiServer.Build(listener, node, settings: doors);
     }
 

@@ -92,7 +92,7 @@ sealed class Rack : IAsyncDisposable
     /// <param name="forcesStop">The guest ignores ACPI, so Pacemaker would otherwise wait for the whole timeout.</param>
     public async Task ManageAsync(CountingGuest guest, bool forcesStop = true)
     {
-        var block = ManualSection.Script("guides/high-availability.md", "Hand a guest to Pacemaker");
+        var block = ManualSection.Script("guides/pacemaker.md", "Hand a guest to Pacemaker");
         var recipe = Regex.Replace(block, @"\bdb\b", guest.Name)
             .Replace("migration_transport=ssh", $"migration_transport=tcp force_stop={(forcesStop ? "true" : "false")}")
             .Replace("spm doctor", "{ spm doctor || true; } | grep '^ok  *pacemaker'");

@@ -44,8 +44,23 @@ public sealed class DiskGuideTests
         // Without an operating system, the guest would never release the drive.
         reader.On("spm guest detach", (host, command) => reader.DoAsync(host, $"virsh destroy db; {command}; virsh start db"));
         await reader.FollowAsync("libvirt");
-        Assert.Equal("running", await reader.Pool.B.DoAsync("virsh domstate db"));
-        Assert.DoesNotMatch("web|shop", await reader.Pool.A.DoAsync("spm disk list; spm guest list --all"));
+        Assert.Matches("(?s)db +running.*shop +stopped", await reader.Pool.A.DoAsync("spm guest list --all"));
+    }
+
+    [Fact]
+    public async Task The_guides_for_guests_and_for_VMware_work_in_their_order()
+    {
+        await using var reader = await GuideReader.StartAsync(isLun: true);
+        await reader.CreatePoolAsync();
+        await reader.CreateGuestAsync();
+        await reader.TypeAsync("spm guest register db");
+        await reader.FollowAsync("guests");
+        Assert.DoesNotContain("db2", await reader.Pool.A.DoAsync("spm disk list; spm guest list --all; virsh list --all"));
+        // A conversion needs a guest with an operating system, so this makes files like those that it leaves.
+        reader.On("virt-v2v", (host, _) => reader.DoAsync(host,
+            $"truncate -s 8M mail-sda; {IdleGuest.Install} --name mail --disk mail-sda,bus=virtio --print-xml >mail.xml"));
+        await reader.FollowAsync("vmware");
+        Assert.Matches("(?s)running.*mail-vda", await reader.Pool.A.DoAsync("spm guest info mail"));
     }
 
     [Fact(Explicit = true)]

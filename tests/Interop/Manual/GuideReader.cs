@@ -14,7 +14,7 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
     /// <summary>These work only with what the simulated hosts and their folder contain.</summary>
     const string Run = @"^(spm|virsh|virt-install|qemu-system-x86_64|curl|echo 0|e2fsck|debugfs|tar|gpg|mkdir|mv|install|\(umask)\b";
 
-    const string Prompts = "^spm (init|join|domain attach|disk delete|snapshot revert) (?!.*--yes)";
+    const string Prompts = "^spm (init|join|domain attach|disk delete|guest delete|snapshot revert) (?!.*--yes)";
 
     readonly List<(string Start, Func<LibvirtHost, string, Task<string>> Action)> special = [];
 
@@ -119,6 +119,10 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
                 await host.DoAsync($"virsh destroy {guest}");
                 await host.UntilAsync("the guest's disks are released", $"! spm disk list | grep ' {guest}  *{host.Name} '");
                 return "";
+            case ["spm", "guest", "stop", _]:
+                return await DoAsync(host, $"{command} --force");
+            case ["spm", "host", "evacuate", ..] or ["spm", "guest", "migrate", ..] or [.., "--bring-back"]:
+                return await DoAsync(host, $"{command} --transport tcp");
             case ["spm", "doctor"]:
                 // It rightly complains about the missing services.
                 return await DoAsync(host, $"{command} || [ $? = 1 ]");

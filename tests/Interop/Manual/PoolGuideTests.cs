@@ -64,9 +64,9 @@ public sealed class PoolGuideTests
         await reader.CreatePoolAsync();
         await reader.CreateGuestAsync();
         await reader.TypeAsync("spm guest register db");
-        reader.On("spm host evacuate", (host, command) => reader.DoAsync(host, $"{command} --transport tcp"));
         reader.On("spm host confirm-dead", async (host, command) =>
         {
+            await reader.TypeAsync("spm guest migrate db --to host2");
             await reader.Pool.PowerOffSecondHostAsync();
             return await reader.DoAsync(host, $"{command} --yes hostb");
         });

@@ -3,7 +3,7 @@ namespace OvirtSpm.Walk.Operations;
 /// <summary>Registered guests. Definitions come from files, and each lasts for one operation.</summary>
 static class DefinitionOperations
 {
-    static readonly (string, string) feature = ("guest", "unregister");
+    static readonly (string, string) feature = ("guest", "unregister"), wholeGuests = ("guest", "clone");
 
     public static Operation[] All =>
     [
@@ -11,6 +11,9 @@ static class DefinitionOperations
         new("restore-guest", disk => disk.IsStopped, Restore) { Requires = feature, Weight = 3, AddsDisk = true },
         new("roll-back-guest", disk => disk is { IsStopped: true, IsWritable: true }, RollBack)
             { Requires = ("guest restore", "--in-place"), Weight = 3 },
+        new("clone-guest", disk => disk.IsStopped, Clone) { Requires = wholeGuests, Weight = 3, Locks = ["chains"] },
+        new("revert-guest", disk => disk is { IsStopped: true, Snapshots.Count: < 2 }, Revert)
+            { Requires = wholeGuests, Weight = 3, Locks = ["chains"] },
         new("evacuate", Evacuate) { Requires = feature, Scope = Scope.AllDisks, Locks = ["hosts"], Weight = 1, EvictsResident = true },
     ];
 
@@ -58,6 +61,43 @@ static class DefinitionOperations
         user.Delete(disk.Domain, volume => volume.Alias.StartsWith($"{disk.Name}@", StringComparison.Ordinal), "--with-snapshots");
     }
 
+    static void Clone(Operator user, Disk disk)
+    {
+        var (name, copy, file) = (Register(user, disk, cpus: 1), $"c{user.Seed}", $"tmp/clone{user.Seed}");
+        user.Finish($"guest clone {name} {copy}", () => user.IsReady(disk.Domain, $"{copy}-vda"));
+        user.Finish($"disk export {copy}-vda {file} --format raw --force --domain {disk.Domain}");
+        disk.Verify($"the disk of {name}'s clone", Image.Read(file, "raw"));
+        File.Delete(file);
+        user.Finish($"guest delete {copy} --disks --yes", () => Definitions(user, copy) is []);
+        user.Finish($"guest delete {name} --yes", () => Definitions(user, name) is []);
+        Fault.Unless(user.Find(disk.Domain, $"{copy}-vda") is null, $"the disk of {copy} has outlived its guest");
+        foreach (var guest in new[] { name, copy })
+        {
+            Undefine(user, guest);
+        }
+    }
+
+    /// <summary>The disk keeps its content, and gets one snapshot. The definition goes back to one processor.</summary>
+    static void Revert(Operator user, Disk disk)
+    {
+        var (name, kept, lost) = (Register(user, disk, cpus: 1), $"s{user.Seed}", $"t{user.Seed}");
+        bool Has(string snapshot) => Retry.Try(() => Retry.Unless(
+            JsonNode.Parse(user.Spm($"snapshot list --guest {name} --json"))!.Items()
+                .Any(one => one.Text("name") == snapshot && one.Text("state") == "complete"), "it is missing")) is null;
+
+        disk.Snapshots.Add(disk.Record(kept, () => user.Finish($"snapshot create --guest {name} --name {kept}", () => Has(kept))));
+        Register(user, disk, cpus: 2);
+        user.Finish($"snapshot create --guest {name} --name {lost}", () => Has(lost));
+        user.Finish($"snapshot revert --guest {name} {kept} --yes");
+        Fault.Unless(Definitions(user, name) is [var one] && one.Text("state") == "stopped", $"{name} cannot start after its revert");
+        if (user.Random.OneIn(2))
+        {
+            user.Finish($"snapshot delete --guest {name} {kept}", () => user.Find(disk.Domain, $"{disk.Name}@{kept}") is null);
+            disk.Snapshots.RemoveAt(disk.Snapshots.Count - 1);
+        }
+        Unregister(user, name);
+    }
+
     /// <summary>The command migrates only libvirt's guests, so the host's guests are stopped first.</summary>
     static void Evacuate(Operator user)
     {
@@ -87,6 +127,12 @@ static class DefinitionOperations
     public static void Unregister(Operator user, string name)
     {
         user.Finish($"guest unregister {name}", () => Definitions(user, name) is []);
+        Undefine(user, name);
+    }
+
+    /// <summary>A host that was down has kept its definition.</summary>
+    static void Undefine(Operator user, string name)
+    {
         foreach (var host in user.Pool.Hosts)
         {
             Retry.Run($"undefine {name} on {host}", () => host.Libvirt?.Undefine(name));

@@ -28,6 +28,9 @@ sealed class BackupWorld : IAsyncDisposable
     /// <summary>The exports of a backup appear only after a while, as with an I/O thread before QEMU 9.</summary>
     public bool StagesBackups { get; set; }
 
+    /// <summary>A task has paused the running guests.</summary>
+    public bool IsPaused { get; set; }
+
     public List<string> ExportWarnings { get; } = [];
 
     public string Backups => At("backups");
@@ -51,12 +54,13 @@ sealed class BackupWorld : IAsyncDisposable
     /// <summary>Starts again without guests, after the nodes were reset. The backup directory stays.</summary>
     public void Connect()
     {
-        (Content, writes) = (new(), 0);
+        (Content, writes, IsPaused) = (new(), 0, false);
         Guests.Clear();
         foreach (var node in Nodes)
         {
             node.Imager.Transfer = Content;
             node.Definitions = new ModelDefinitions(this, node);
+            node.GuestControl = new ModelRecords(this);
             node.GuestTasks = new ModelQemu(this, node);
         }
     }
@@ -105,7 +109,7 @@ sealed class BackupWorld : IAsyncDisposable
     {
         disks ??= await DisksAsync(guest);
         var wasRunning = guest.IsRunning;
-        if (!wasRunning && !await TryStartAsync(guest, disks))
+        if (IsPaused || !wasRunning && !await TryStartAsync(guest, disks))
         {
             return;
         }

@@ -203,18 +203,19 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task H13_a_running_guest_in_two_domains_gets_one_checkpoint_and_both_commands_name_the_limit()
+    public async Task H13_a_running_guest_in_two_domains_is_saved_at_one_instant()
     {
         var guest = await world.AddGuestAsync("vm", 0, 0, 1);
         await world.TryStartAsync(guest);
+        var disks = await world.DisksAsync(guest);
+        var command = new TestCommand(world.Nodes) { BeforeRequest = () => world.WriteAsync(guest, disks) };
 
-        await world.BackUpAsync(world.Nightly("mon"));
+        await world.BackUpAsync(world.Nightly("mon"), command.Context);
 
-        Assert.Contains(world.Notes, note => note.Contains("consistent only per domain"));
-        Assert.Equal(["mon"], world.Catalog.All.Select(one => one.Manifest.Checkpoint).Distinct());
         Assert.Equal(["vda", "vdb", "vdc"], Assert.Single(await world.Inspect().GuestsAsync(readsData: false)).Disks);
         await world.RestoreAsync("vm", "copy");
-        Assert.Contains(world.Notes, note => note.Contains("different times") && note.Contains("consistent only per domain"));
+        Assert.Single((await world.ReadAsync("copy"))[..3].Distinct());
+        Assert.DoesNotContain(command.Notes.Concat(world.Notes), note => note.Contains("different times"));
     }
 
     [Fact]

@@ -46,7 +46,7 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
                 return new(guest.Describe(), new GuestRecord("", "") { Run = guest.Rollback.Value }.Format());
             case DefinitionAction.EndRollback when guest is { Rollback: not null }:
                 guest.Take(GuestArchive.Read(step.Data));
-                guest.Rollback = null;
+                (guest.Rollback, guest.Unfinished) = (null, null);
                 return new(guest.Describe());
             default:
                 throw Refusal.Invalid($"the step '{step.Action}' does not apply now.");

@@ -35,6 +35,12 @@ sealed class ModelGuest(string name, Guid uuid)
     /// <summary>Set while an in-place restore blocks its starts.</summary>
     public Guid? Rollback { get; set; }
 
+    /// <summary>The command that completes a revert or deletion.</summary>
+    public string? Unfinished { get; set; }
+
+    /// <summary>The snapshots in its record.</summary>
+    public List<(SnapshotEntry Entry, byte[] Archive)> Entries { get; } = [];
+
     public static ModelGuest Of(GuestArchive archive)
     {
         var guest = new ModelGuest(archive.Definition.Name, archive.Definition.Uuid);
@@ -55,7 +61,10 @@ sealed class ModelGuest(string name, Guid uuid)
     public DefinitionReply Describe()
     {
         var state = IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped;
-        return new(name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, TestNode.Name, "1", [.. Disks.Values]);
+        return new(name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, TestNode.Name, "1", [.. Disks.Values])
+        {
+            Unfinished = Unfinished,
+        };
     }
 
     /// <param name="imageOf">The image of a disk's id.</param>

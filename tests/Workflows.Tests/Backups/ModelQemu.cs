@@ -12,6 +12,7 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
     static long count;
 
     readonly ConcurrentDictionary<string, (TaskReply Running, TaskCompletionSource<TaskReply> End)> tasks = [];
+    readonly ConcurrentDictionary<string, InstantRole?> roles = [];
 
     /// <summary>Copies an export, whose socket is a file with the frozen content.</summary>
     public static async Task<WrittenBackup> CopyAsync(BackupExport export, BackupWriter writer, string path, CancellationToken stop)
@@ -41,7 +42,8 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
         var id = LiveMark.TaskOf(1, (ulong)Interlocked.Increment(ref count));
         var exports = volumes.ConvertAll(volume => new BackupExport(
             volume.Volume, volume.Image, volume.Alias, MemoryDisks.DiskBytes, world.At($"{id}-{volume.Volume}"), null, null));
-        exports.ForEach(export => File.WriteAllBytes(export.Socket, world.Content.BytesOf(export.Volume)));
+        Freeze(exports);
+        roles[id] = asked.Instant;
         var running = new TaskReply(id, "backup", volumes[0].Volume, "running", 0, CanCancel: true, Guest: new("vm", Exports: exports));
         tasks[id] = (running, new(TaskCreationOptions.RunContinuationsAsynchronously));
         return world.StagesBackups ? running with { Guest = new("vm") } : running;
@@ -56,6 +58,21 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
         return end.Task.IsCompleted ? await end.Task : running;
     }
 
+    /// <summary>The content counts from the stage at which a real task takes its instant.</summary>
+    public Task<TaskReply> AdvanceAsync(string task, int stage)
+    {
+        var (running, role) = (tasks[task].Running, roles[task]);
+        if ((role, stage) is (InstantRole.Follower, 1) or (InstantRole.Leader, 2))
+        {
+            Freeze(running.Guest!.Exports!);
+        }
+        if (role == InstantRole.Leader)
+        {
+            world.IsPaused = stage == 1;
+        }
+        return Task.FromResult(running with { Guest = running.Guest! with { Stage = stage + 1 } });
+    }
+
     public TaskReply Cancel(string task) => End(task, "cancelled");
 
     public TaskReply Finish(string task) => End(task, "done");
@@ -64,11 +81,20 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
 
     public Task<PeerReply> AnswerAsync(PeerStep step) => throw new NotSupportedException();
 
+    void Freeze(IEnumerable<BackupExport> exports)
+    {
+        foreach (var export in exports)
+        {
+            File.WriteAllBytes(export.Socket, world.Content.BytesOf(export.Volume));
+        }
+    }
+
     List<string> DisksOf(string? guest) =>
         [.. node.Watched.Where(one => one.Name == guest).SelectMany(one => one.Disks).Select(disk => disk.Volume)];
 
     TaskReply End(string task, string state)
     {
+        world.IsPaused = false;
         var ended = tasks[task].Running with { State = state };
         tasks[task].End.TrySetResult(ended);
         return ended;

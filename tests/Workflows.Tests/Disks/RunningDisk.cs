@@ -42,6 +42,8 @@ sealed class RunningDisk(TestNode node) : IGuestTasks
 
     public TaskReply Cancel(string task) => tasks[task];
 
+    public Task<TaskReply> AdvanceAsync(string task, int stage) => throw new NotSupportedException();
+
     public TaskReply Finish(string task) => throw new NotSupportedException();
 
     public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => throw new NotSupportedException();

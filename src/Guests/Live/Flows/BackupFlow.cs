@@ -31,7 +31,11 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             await CopyEstimate.RequireStagingAsync(Host, guest, [.. disks.Where((_, number) => staged[number] is null)]);
         }
-        var socket = backup.Socket ?? await StartServerAsync(guest);
+        if (asked.Instant == InstantRole.Follower && backup.StopsServer == true)
+        {
+            Work.Save(Work.Note with { HasStarted = true });
+        }
+        var socket = backup.Socket ?? await StartServerAsync(guest, asked.Instant);
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, ScratchIds.Next(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
 
@@ -47,8 +51,8 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         }
         guest.Watch.PollNow();
         var actions = disks.SelectMany((disk, number) => Actions(disk, NameOf(number), checkpoint, bases[number], staged[number]));
-        var quiescence = new Quiescence(Host, Work, (await guest.ControlAsync()).Agent);
-        await quiescence.RunAsync(quiesce, guest.Orders.RunStatusAsync, () => guest.Orders.TransactAsync(actions));
+        var instant = new GuestInstant(Host, Work, guest, await guest.ControlAsync());
+        await instant.RunAsync(asked.Instant, quiesce, () => guest.Orders.TransactAsync(actions));
         if (Work.IsCancelled)
         {
             return;
@@ -133,10 +137,14 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
     }
 
     /// <returns>The server's socket, in a directory where QEMU is known to be able to create one.</returns>
-    async Task<string> StartServerAsync(LiveGuest guest)
+    async Task<string> StartServerAsync(LiveGuest guest, InstantRole? role)
     {
         var directory = await guest.PrivateDirectoryAsync();
         var socket = directory is null ? $"{guest.Asked.Qmp}.nbd" : $"{directory}/spm.nbd";
+        if (role == InstantRole.Leader)
+        {
+            Work.Status = Work.Status with { Socket = socket };
+        }
         if (new FileInfo(socket) is { Exists: true, Length: > 0 })
         {
             // QEMU would delete the file. A stale socket from a killed QEMU has length 0, and may be replaced.

@@ -40,8 +40,8 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         guest.Watch.PollNow();
         if (!Work.IsCancelled)
         {
-            var quiescence = new Quiescence(Host, Work, control.Agent);
-            await quiescence.RunAsync(quiesce, guest.Orders.RunStatusAsync, take, last: () => Host.DecideAsync(Work, true));
+            var instant = new GuestInstant(Host, Work, guest, control);
+            await instant.RunAsync(asked.Instant, quiesce, take, last: () => Host.DecideAsync(Work, true));
             ReportForeignBitmaps(snapshot.Name == SnapshotLabel.Compaction ? [] : disks);
         }
     }

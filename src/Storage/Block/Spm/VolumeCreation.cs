@@ -249,9 +249,15 @@ sealed class VolumeCreation(
         GrowLayer? grow = wanted.Format == VolumeFormat.Cow ? bytes => GrowAsync(wanted, bytes) : null;
         switch (origin, wanted.Format)
         {
-            case (ImageOrigin.On { Parent: var parent }, _):
+            case (ImageOrigin.On { Parent: var parent } on, _):
                 await imager.CreateCowAsync(wanted.Name, segments, wanted.CapacityBytes, term.Fence.MayWrite,
                     new ParentName(parent.Name, parent.Slot!.Format, wanted.HasSubclusters(work.Rules)));
+                if (on.Changes is { } changes)
+                {
+                    var limit = CowSizes.LimitBytes(wanted.MaximumBytes(term.Volumes.Group.ExtentSizeBytes));
+                    await ChangeCopy.RunAsync(imager.Content, new(wanted.Name, VolumeFormat.Cow, limit, segments, HasParent: true),
+                        [.. changes.Chain.Select(work.Layer)], grow, term.Fence.MayWrite, filling.Progress, filling.Stop);
+                }
                 break;
             case (ImageOrigin.CopyOf { Chain: var chain }, _):
                 var copy = await TargetAsync(wanted, segments, chain[0].Slot!.CapacityBytes);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Xml.Linq;
 
-namespace OvirtSpm.Guests.Restarts;
+namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>The memory that a definition gives its guest.</summary>
 /// <param name="IsHuge">H31: it comes from the host's huge pages, which have an account of their own.</param>

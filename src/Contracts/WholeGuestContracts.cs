@@ -1,0 +1,117 @@
+namespace OvirtSpm.Contracts;
+
+/// <summary>An operation on a registered guest with all its disks. <see cref="DiskRequest.Disk"/> is the guest's name or UUID.</summary>
+public abstract record GuestRequest : DiskRequest
+{
+    /// <summary>The reasons for refusing a guest that has no record, or whose pool is still being upgraded.</summary>
+    public const string NotRegistered = "NOT_REGISTERED", NotUpgraded = "NOT_UPGRADED";
+}
+
+/// <summary>Copies a stopped guest. The copy has new addresses and an empty TPM.</summary>
+/// <param name="Restart">Marks the copy for restarts.</param>
+public sealed record CloneGuestRequest(string Name, bool Restart = false) : GuestRequest;
+
+/// <param name="Disks">Also deletes its writable disks, except those that another guest uses.</param>
+public sealed record DeleteGuestRequest(bool Disks = false) : GuestRequest;
+
+/// <inheritdoc cref="SnapshotDiskRequest"/>
+public sealed record SnapshotGuestRequest(string Name, string Quiesce = "try") : GuestRequest;
+
+/// <summary>Gives a stopped guest the disks, definition, UEFI variables and TPM of a snapshot. Newer snapshots are lost.</summary>
+/// <param name="DropInternalSnapshots">Confirms the loss of the internal (qcow2) snapshots of the newer volumes.</param>
+public sealed record RevertGuestRequest(string Snapshot, bool? DropInternalSnapshots = null) : GuestRequest;
+
+/// <inheritdoc cref="DeleteSnapshotRequest"/>
+public sealed record DeleteGuestSnapshotRequest(
+    string Snapshot, bool Pull = false, long BytesPerSecond = 0, bool? DropInternalSnapshots = null) : GuestRequest;
+
+/// <summary>A registered guest, with its disks in all domains.</summary>
+/// <param name="Snapshots">Newest first.</param>
+/// <param name="Unfit">Why a running host could not start the guest, by the host's name.</param>
+public sealed record GuestInfoReply(
+    DefinitionReply Guest, IReadOnlyList<GuestDriveReply> Drives, IReadOnlyList<GuestSnapshotReply> Snapshots,
+    IReadOnlyDictionary<string, string> Unfit);
+
+/// <param name="Disk">The id of the pool's disk.</param>
+/// <param name="Name">The disk's name.</param>
+public sealed record GuestDriveReply(string Target, string Disk, string? Name, bool ReadOnly)
+{
+    /// <summary>Null if no domain that answers has the disk.</summary>
+    public string? Domain { get; init; }
+
+    public long? SizeBytes { get; init; }
+
+    /// <inheritdoc cref="DiskSummary.UsedBytes"/>
+    public long? UsedBytes { get; init; }
+}
+
+/// <param name="State">
+/// <c>complete</c> · <c>disks only</c>: a revert keeps the definition and firmware state · <c>incomplete</c>: a disk lacks the snapshot.
+/// </param>
+/// <param name="Disks">The names of the disks that have it.</param>
+public sealed record GuestSnapshotReply(string Name, DateTimeOffset Taken, string State, IReadOnlyList<string> Disks)
+{
+    public const string Complete = "complete", DisksOnly = "disks only", Incomplete = "incomplete";
+}
+
+/// <summary>What a guest's record says about one of its snapshots.</summary>
+/// <param name="Disks">
+/// By the id of each disk: the latest time that its snapshot can show. A later one only has the same name. Null while the snapshot is
+/// being taken.
+/// </param>
+public sealed record SnapshotEntry(string Name, DateTimeOffset Taken, IReadOnlyDictionary<string, DateTimeOffset>? Disks);
+
+/// <summary>A guest as its record describes it. It has neither XML nor firmware state.</summary>
+/// <param name="Snapshots">Oldest first.</param>
+/// <param name="IsDefinedHere">libvirt on the node's host has a definition of the guest.</param>
+public sealed record GuestRecordReply(
+    DefinitionReply Guest, IReadOnlyList<GuestDriveReply> Drives, IReadOnlyList<SnapshotEntry> Snapshots, bool IsDefinedHere)
+{
+    /// <summary>Changes with each start.</summary>
+    public Guid Run { get; init; }
+}
+
+public enum RecordAction
+{
+    Read,
+
+    /// <summary>Reads the record, and fails if the other steps would.</summary>
+    Check,
+
+    /// <summary>Stores a snapshot's entry with the present definition and firmware state.</summary>
+    PutSnapshot,
+    DropSnapshot,
+
+    /// <summary>Returns a snapshot's archive, or else that of the record.</summary>
+    ReadArchive,
+
+    /// <summary>Keeps a stopped guest's record on this host, and blocks its starts.</summary>
+    Block,
+    Unblock,
+
+    /// <summary>Removes a blocked guest's definition and firmware files from this host's libvirt.</summary>
+    Undefine,
+
+    /// <summary>Deletes a blocked guest's record.</summary>
+    Delete,
+}
+
+/// <summary>A step of an operation on a whole guest. Only nodes send it.</summary>
+/// <param name="Name">The snapshot's name or, for a block, the command that completes the operation.</param>
+public sealed record RecordStep(RecordAction Action, string? Name = null, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null);
+
+public sealed record RecordStepReply(GuestRecordReply Record, byte[]? Archive = null);
+
+/// <summary>The guests of one host, and its room for further ones.</summary>
+/// <param name="Guests">The number of guests that its libvirt runs.</param>
+/// <param name="UsedBytes">Their memory.</param>
+/// <param name="FreeBytes">The memory that further guests may have. It is negative on a host that is overcommitted.</param>
+/// <param name="FreeHugeBytes">The same for guests with huge pages.</param>
+public sealed record HostLoadReply(int Guests, long UsedBytes, long FreeBytes, long FreeHugeBytes, bool HasLibvirt)
+{
+    /// <summary>Why the host could not start the guest that the request has named.</summary>
+    public string? Lack { get; init; }
+
+    /// <summary>H24: why only an admin may start guests there.</summary>
+    public string? Objection { get; init; }
+}

@@ -1,0 +1,96 @@
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.References;
+
+namespace OvirtSpm.Guests.Control;
+
+/// <summary>Carries out the steps that clones, snapshots, reverts and deletions need of a guest's record.</summary>
+sealed class GuestRecords(
+    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, GuestRestoration restoration, GuestRemoval removal,
+    GuestFolder folder)
+{
+    public async Task<RecordStepReply> StepAsync(RegisteredGuest guest, RecordStep step)
+    {
+        var notes = new GuestNotes();
+        if (step.Action != RecordAction.Read)
+        {
+            host.Membership.Version.Require($"guest '{guest.Name}' was not changed");
+        }
+        var name = step.Name ?? "";
+        byte[]? archive = null;
+        switch (step.Action)
+        {
+            case RecordAction.PutSnapshot:
+                guest = await PutSnapshotAsync(guest, new(name, host.Clock.GetUtcNow(), step.Disks), notes);
+                break;
+            case RecordAction.DropSnapshot:
+                guest = await store.ChangeAsync(guest, now => WithSnapshots(Readable(now), Others(Readable(now), name)));
+                break;
+            case RecordAction.ReadArchive:
+                var record = Readable(guest);
+                archive = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == name)?.Unpack()
+                    ?? new GuestArchive(DomainXml.Parse(record.Xml), FirmwareState.Of(record)).Format();
+                break;
+            case RecordAction.Block:
+                guest = await restoration.BlockAsync(guest, name, notes);
+                break;
+            case RecordAction.Unblock:
+                guest = await store.ChangeAsync(guest, now => now.Record?.Unfinished != name ? null
+                    : now.Record with { IsMoving = false, IsRollingBack = false, Unfinished = null });
+                break;
+            case RecordAction.Undefine:
+                await removal.UndefineAsync(RequireBlocked(guest), notes);
+                break;
+            case RecordAction.Delete:
+                await store.DeleteAsync(RequireBlocked(guest));
+                break;
+        }
+        return new(await DescribeAsync(guest, notes), archive);
+    }
+
+    /// <summary>A record that is blocked still has its snapshots.</summary>
+    static GuestRecord Readable(RegisteredGuest guest) => guest.Record is { IsRollingBack: true } blocked ? blocked : guest.Valid;
+
+    static RegisteredGuest RequireBlocked(RegisteredGuest guest) => guest.Record is null or { Unfinished: not null } ? guest
+        : throw Refusal.Conflict($"guest '{guest.Name}' was changed during its deletion. Repeat the command.");
+
+    static List<StoredSnapshot> Others(GuestRecord record, string name) =>
+        [.. (record.Snapshots ?? []).Where(one => one.Entry.Name != name)];
+
+    static GuestRecord WithSnapshots(GuestRecord record, List<StoredSnapshot> snapshots) =>
+        record with { Snapshots = snapshots is [] ? null : snapshots };
+
+    async Task<RegisteredGuest> PutSnapshotAsync(RegisteredGuest guest, SnapshotEntry entry, GuestNotes notes)
+    {
+        var exported = await export.ExportAsync(guest);
+        notes.Warnings.AddRange(exported.Warnings ?? []);
+        var snapshot = StoredSnapshot.Of(entry, exported.Data!);
+        return await store.ChangeAsync(guest, now =>
+        {
+            List<StoredSnapshot> all = [.. Others(now.Valid, entry.Name), snapshot];
+            if (all.Sum(one => (long)one.Archive.Length) > StoredSnapshot.TotalBytes)
+            {
+                throw Refusal.NoSpace($"the record of guest '{guest.Name}' has no room for another snapshot. Delete one with "
+                    + $"'spm snapshot delete --guest {guest.Word} SNAPSHOT'.");
+            }
+            return WithSnapshots(now.Valid, all);
+        });
+    }
+
+    async Task<GuestRecordReply> DescribeAsync(RegisteredGuest guest, GuestNotes notes)
+    {
+        var described = notes.AddTo(await inventory.DescribeAsync(guest));
+        if (guest.Record is not { } record)
+        {
+            return new(described, [], [], IsDefinedHere: false);
+        }
+        var drives = DomainXml.Parse(record.Xml).Disks.Select(ImageReference.Of).OfType<ImageReference>()
+            .Select(disk => new GuestDriveReply(disk.Target, $"{disk.Id}", disk.Alias, disk.ReadOnly));
+        // A disk that was removed from the definition stays in use until the guest stops.
+        var inUse = record.IsRunning ? (record.RunDisks ?? []).Select(id => $"{id}") : [];
+        described = described with { Disks = [.. described.Disks.Union(inUse)] };
+        var isDefined = LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name))?.Uuid == guest.Uuid;
+        return new(described, [.. drives], [.. (record.Snapshots ?? []).Select(one => one.Entry)], isDefined) { Run = record.Run };
+    }
+}

@@ -1,0 +1,99 @@
+using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Live;
+
+namespace OvirtSpm.Guests.Definitions;
+
+/// <summary>H34: saves the edits on a guest's own host, and removes the definitions that it has left on other hosts.</summary>
+sealed class LocalTidying(
+    LiveHost host, DefinitionStore store, LocalDefinitions local, Registration registration, GuestAutostart autostart, GuestFolder folder)
+{
+    static readonly TimeSpan LeftoverStays = TimeSpan.FromMinutes(1);
+
+    /// <summary>A command or a tool may make several changes in a row.</summary>
+    static readonly TimeSpan EditRests = TimeSpan.FromSeconds(4);
+
+    /// <summary>Since when a guest's file, host and run are unchanged, and whether they have been handled.</summary>
+    readonly Dictionary<Guid, (DateTime Written, string? Host, Guid Run, long Since, bool IsHandled)> states = [];
+
+    /// <summary>Call this every few seconds.</summary>
+    public async Task StepAsync(RegisteredGuest guest)
+    {
+        var file = folder.DefinitionOf(guest.Name);
+        if (!File.Exists(file) || !host.Membership.Version.HasRisen || !host.Membership.IsValid || !folder.HasLibvirt)
+        {
+            states.Remove(guest.Uuid);
+            return;
+        }
+        var (written, state) = (File.GetLastWriteTimeUtc(file), states.GetValueOrDefault(guest.Uuid));
+        if ((state.Written, state.Host, state.Run) != (written, guest.Valid.Host, guest.Valid.Run))
+        {
+            states[guest.Uuid] = (written, guest.Valid.Host, guest.Valid.Run, host.Clock.GetTimestamp(), false);
+            return;
+        }
+        var isOwn = (guest.Valid.Host ?? Self) == Self;
+        if (state.IsHandled || host.Clock.GetElapsedTime(state.Since) < (isOwn ? EditRests : LeftoverStays))
+        {
+            return;
+        }
+        var isHandled = isOwn ? await TrySaveEditsAsync(guest) : await TryRemoveLeftoverAsync(guest);
+        states[guest.Uuid] = state with { IsHandled = isHandled };
+    }
+
+    /// <returns>What keeps a leftover definition; null if nothing does, or if it has edits, which are reported anyway.</returns>
+    public string? WhyLeftoverStays(RegisteredGuest guest)
+    {
+        if (!states.ContainsKey(guest.Uuid) || (guest.Valid.Host ?? Self) == Self)
+        {
+            return null;
+        }
+        if (folder.HasManagedSave(guest.Name))
+        {
+            return $"it has saved memory here, which {Advice.DiscardSavedMemory(guest.Name)} discards";
+        }
+        return folder.HasLibvirtSnapshots(guest.Name) ? "libvirt has snapshots of it here" : null;
+    }
+
+    string Self => host.Membership.Identity.Name;
+
+    async Task<bool> TrySaveEditsAsync(RegisteredGuest guest)
+    {
+        if (folder.Manager is not null || !await local.IsEditedAsync(guest) || await local.EditedAsync(guest) is not { } edited
+            || !GuestExport.Fits(edited, guest.Definition))
+        {
+            return true;
+        }
+        try
+        {
+            var saved = await registration.RegisterAsync(new(DefinitionAction.Register, $"{guest.Uuid}", Direct: true));
+            host.Log.Info($"the edits of guest '{guest.Name}' were saved as revision {saved.Revision}");
+            return true;
+        }
+        catch (Refusal refused)
+        {
+            // The edits are still reported, and the advised command shows this cause.
+            DiagnosticLog.Tasks.Debug($"the edits of guest '{guest.Name}' were not saved: {refused.Message}");
+            return refused.Code is RefusalCode.Invalid or RefusalCode.Conflict or RefusalCode.Unsupported;
+        }
+    }
+
+    async Task<bool> TryRemoveLeftoverAsync(RegisteredGuest guest)
+    {
+        if (folder.HasProcess(guest.Name) || WhyLeftoverStays(guest) is not null || !autostart.HasStoredFlag(guest))
+        {
+            return false;
+        }
+        if (folder.Manager is not null || !await local.IsPlainCopyAsync(guest))
+        {
+            return true;
+        }
+        var now = await store.ReadAsync(guest.Volume);
+        if (now.Record is not { IsMoving: false } record || (record.Host ?? Self) == Self || folder.HasProcess(guest.Name)
+            || File.GetLastWriteTimeUtc(folder.DefinitionOf(guest.Name)) != states[guest.Uuid].Written)
+        {
+            return false;
+        }
+        await folder.Libvirt.UndefineAsync(guest.Uuid);
+        host.Log.Info($"the leftover definition of guest '{guest.Name}' was removed, because its host is '{record.Host}'");
+        return true;
+    }
+}

@@ -1,0 +1,138 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
+using OvirtSpm.VolumeOps;
+using OvirtSpm.Workflows.Backups;
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.Workflows.WholeGuests;
+
+/// <summary>Copies a stopped guest's disks, each in its own domain and on its own template, and registers the copy.</summary>
+/// <remarks>A repetition copies all disks again, because the original may have run in between.</remarks>
+sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuestRequest request)
+{
+    readonly string name = request.Name.Trim();
+
+    string Key => GuestSource.KeyOf($"{original.Reply.Uuid} {name}");
+
+    StagedDisks Staging => field ??= new(context, "clone", Key);
+
+    public async Task<DefinitionReply> RunAsync()
+    {
+        var pool = await PoolDisks.ReadAsync(context);
+        var copy = await original.AskAsync(null, node => node.Steps.FindAsync(name));
+        if (copy is null or { State: DefinitionReply.Damaged })
+        {
+            copy = await CreateAsync(pool);
+            pool = await PoolDisks.ReadAsync(context);
+        }
+        else if (!copy.Disks.SelectMany(pool.WithId).Any(IsStaged))
+        {
+            throw Refusal.Conflict($"a guest named '{name}' already exists. Choose another name, or delete that guest.");
+        }
+        if (request.Restart)
+        {
+            copy = await original.AskAsync(null, node => node.SetGuestAsync(name, new(Restart: true)));
+            original.Report(copy);
+        }
+        var taken = pool.All.Select(disk => disk.Top.Alias).ToHashSet();
+        foreach (var disk in copy.Disks.SelectMany(pool.WithId).Where(IsStaged))
+        {
+            await using var node = context.Connect(disk.Domain.Url);
+            var target = disk.Name[..^Staging.AliasOf("", Key).Length];
+            await node.AskAsync(new VolumeChange.Rename(GuestCopy.DiskName(name, target, taken)) { Volume = disk.Top.Volume });
+        }
+        await original.TryDefineAsync(null, copy.Uuid);
+        return copy;
+    }
+
+    bool IsStaged(PlacedDisk disk) => disk.Name.EndsWith(Staging.AliasOf("", Key), StringComparison.Ordinal);
+
+    async Task<DefinitionReply> CreateAsync(PoolDisks pool)
+    {
+        original.RequireStopped("cloned");
+        original.RequireDataInPool("cloned");
+        RequireWhole(original.Reply);
+        var archive = await original.ReadArchiveAsync();
+        var definition = new GuestCopy(name, context.NoteOnce).Of(archive.Definition);
+        GuestCopy.RenewGeneration(definition);
+        var drives = PortableXml.WritableDisks(definition).Select(drive => (Drive: drive, Disk: DiskOf(drive, pool))).ToList();
+        if (drives is [])
+        {
+            throw Refusal.Conflict($"guest '{original.Name}' has no writable disk in the pool.");
+        }
+        await using var home = context.Connect(drives[0].Disk.Domain.Url);
+        await RequireVacancyAsync(home, definition);
+        var domains = drives.Select(one => one.Disk.Domain.Url).Distinct().ToList();
+        await DeleteLeftoversAsync(context, domains);
+        try
+        {
+            await CopyAsync(drives, pool);
+            var now = await WholeGuest.ReadAsync(context, original.Url, $"{original.Reply.Uuid}");
+            if (now.Record.Run != original.Record.Run)
+            {
+                throw Refusal.Conflict($"guest '{original.Name}' was not cloned, because it was started or changed meanwhile.");
+            }
+        }
+        catch (Exception failed) when (failed is Refusal or OperationCanceledException)
+        {
+            await DeleteLeftoversAsync(context with { Progress = new() }, domains).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+        // Two machines must not share the secrets of a TPM.
+        var copy = await home.Steps.RestoreAsync(name, new GuestArchive(definition, archive.Firmware.Part(FirmwareState.Nvram)).Format());
+        original.Report(copy);
+        return copy;
+    }
+
+    static void RequireWhole(DefinitionReply guest)
+    {
+        if (guest.State is DefinitionReply.Moving or DefinitionReply.Damaged)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was not cloned, because another operation on it is incomplete. "
+                + $"'spm guest info {Shell.Word(guest.Name)}' shows its state.");
+        }
+    }
+
+    static PlacedDisk DiskOf(DomainDisk drive, PoolDisks pool) => pool.Get($"{ImageReference.Of(drive)!.Id}");
+
+    /// <summary>The refusal of a restore advises options that a clone does not have.</summary>
+    async Task RequireVacancyAsync(NodeClient node, DomainXml definition)
+    {
+        try
+        {
+            await node.Steps.CheckVacancyAsync(name, $"{definition.Root}");
+        }
+        catch (Refusal taken) when (taken.Reason == UniqueNames.InUse)
+        {
+            throw Refusal.Conflict($"libvirt on this host already has a guest named '{name}'. Choose another name, or remove that guest "
+                + $"with {Advice.Undefine(name)}.");
+        }
+    }
+
+    async Task DeleteLeftoversAsync(WorkflowContext output, List<string> domains)
+    {
+        foreach (var url in domains)
+        {
+            await using var node = context.Connect(url);
+            await new StagedDisks(output, "clone", Key).DeleteLeftoversAsync(node, []);
+        }
+    }
+
+    async Task CopyAsync(List<(DomainDisk Drive, PlacedDisk Disk)> drives, PoolDisks pool)
+    {
+        var taken = pool.All.Select(disk => disk.Top.Alias).ToHashSet();
+        for (var done = 0; done < drives.Count; done++)
+        {
+            var (drive, disk) = drives[done];
+            var template = disk.Summary.Snapshots.Prepend(disk.Top).Last().Parent;
+            var wanted = new CreateVolumeRequest(
+                Staging.NewUuid(), null, 0, disk.Top.Format, Staging.AliasOf(drive.Target, Key), Request: DiskSteps.NewId(),
+                Parent: template, Source: disk.Top.Volume, Unique: true, Flat: disk.Top.Flat == true);
+            context.Progress.Step = ((double)done / drives.Count, 1.0 / drives.Count);
+            await using var node = context.Connect(disk.Domain.Url);
+            var copy = await node.AskAsync(wanted, context.Progress, context.Stop);
+            RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, GuestCopy.DiskName(name, drive.Target, taken));
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.References;
+using OvirtSpm.Workflows.Backups;
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.WholeGuests;
+
+/// <summary>H33: gives a stopped guest the disks, definition and firmware state of a snapshot.</summary>
+/// <remarks>The record blocks starts meanwhile, so a repetition may revert each disk again.</remarks>
+sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestRequest request)
+{
+    readonly string name = request.Snapshot.Trim();
+
+    public async Task<DefinitionReply> RunAsync()
+    {
+        guest.RequireStopped("reverted");
+        guest.RequireDataInPool("reverted");
+        var pool = await PoolDisks.ReadAsync(context);
+        var snapshot = (await GuestSnapshotList.ReadAsync(context, guest, pool.Find)).Get(name);
+        if (snapshot.State == GuestSnapshotReply.Incomplete)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was not reverted, because some of its disks lack snapshot '{name}'. "
+                + "'spm snapshot revert DISK SNAPSHOT' reverts a single disk.");
+        }
+        foreach (var disk in snapshot.Disks)
+        {
+            await CheckAsync(disk);
+        }
+        var archive = await PrepareAsync(await guest.ReadArchiveAsync(name), snapshot);
+        var host = await guest.FindHostAsync();
+        await guest.ChangeDisksAsync($"spm snapshot revert --guest {guest.Word} {Shell.Word(name)}", host, snapshot.Disks,
+            new RevertDiskRequest(name, request.DropInternalSnapshots));
+        await DropLostEntriesAsync(snapshot);
+        var after = await guest.AskAsync(host, node => node.Steps.EndRollbackAsync($"{guest.Reply.Uuid}", archive.Format()));
+        guest.Report(after);
+        if (!snapshot.HasEntry)
+        {
+            context.Warn($"snapshot '{name}' has only disks, so the guest keeps its definition, UEFI variables and TPM");
+        }
+        foreach (var id in guest.Reply.Disks.Except(after.Disks))
+        {
+            context.Note($"disk '{pool.Find(id)?.Name ?? id}' was added after the snapshot, so it is detached, and stays in the pool");
+        }
+        await guest.TryDefineAsync(host, after.Uuid);
+        return after;
+    }
+
+    /// <summary>Finds before the first change what the SPM would refuse at a later disk.</summary>
+    async Task CheckAsync(PlacedDisk disk)
+    {
+        if (disk.Top.Protected == true)
+        {
+            throw DiskProtection.Refuse(disk.Name, disk.Top.Volume, "cannot be reverted");
+        }
+        if (await guest.FindOtherUserAsync(disk) is { } user)
+        {
+            throw Refusal.Conflict($"disk '{disk.Name}' cannot be reverted, because guest '{user}' uses it too. Detach it there first.");
+        }
+        var chain = await disk.SnapshotsAsync(context, withInternal: request.DropInternalSnapshots != true);
+        var newer = chain.Snapshots.TakeWhile(one => one.Name != name).ToList();
+        if (newer.Find(one => disk.Neighbors.Count(volume => volume.Parent == one.Volume) > 1) is { } shared)
+        {
+            throw Refusal.Conflict($"disk '{disk.Name}' cannot be reverted, because another disk was created from its newer snapshot "
+                + $"'{shared.Name}'. Delete that disk first.");
+        }
+        var lost = newer.Select(one => one.Volume).Append(chain.Volume);
+        InternalSnapshots.RefuseLoss((chain.Internal ?? []).IntersectBy(lost, layer => layer.Volume), "the guest was not reverted");
+    }
+
+    /// <summary>The guest keeps its present name, and loses the drives with which it could not start.</summary>
+    async Task<GuestArchive> PrepareAsync(GuestArchive archive, FoundSnapshot snapshot)
+    {
+        var definition = DomainXml.Parse($"{archive.Definition.Root}");
+        definition.Root.SetElementValue("name", guest.Name);
+        GuestCopy.RenewGeneration(definition);
+        foreach (var drive in definition.Disks.ToList())
+        {
+            if (ImageReference.Of(drive) is not { } disk || snapshot.Disks.Any(one => one.Id == $"{disk.Id}")
+                || drive.ReadOnly && await ExistsAsync(drive))
+            {
+                continue;
+            }
+            var cause = drive.ReadOnly ? "is not in the pool any more" : "is not part of the snapshot";
+            context.Warn($"{drive.Target} ({disk.Alias ?? $"{disk.Id}"}) {cause}, so the guest is reverted without it");
+            (drive.IsCdrom ? drive.Element.Element("source")! : drive.Element).Remove();
+        }
+        return archive with { Definition = definition };
+    }
+
+    /// <summary>A domain that does not answer may still have the disk.</summary>
+    async Task<bool> ExistsAsync(DomainDisk drive)
+    {
+        var query = RegisteredSource.QueryFor($"{drive.Element}");
+        var answers = await DomainQuery.AskAsync(context.Connect, context.Domains.All, node => node.Steps.Direct.SourcesAsync(query));
+        return answers.Any(answer => answer.Value is [_, ..] || DomainQuery.IsSilent(answer.Failure));
+    }
+
+    /// <summary>The reverts have deleted the newer snapshots. A disk that was added since keeps its own.</summary>
+    async Task DropLostEntriesAsync(FoundSnapshot snapshot)
+    {
+        var now = await GuestSnapshotList.ReadAsync(context, guest, (await PoolDisks.ReadAsync(context)).Find);
+        var reverted = snapshot.Disks.Select(disk => disk.Id).ToHashSet();
+        foreach (var entry in guest.Record.Snapshots.Where(entry => entry.Disks?.Keys.Any(reverted.Contains) != false))
+        {
+            if (!now.Get(entry.Name).Disks.Any(disk => reverted.Contains(disk.Id)))
+            {
+                await guest.StepAsync(new(RecordAction.DropSnapshot, entry.Name));
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+using OvirtSpm.Workflows.Disks;
+
+namespace OvirtSpm.Workflows.WholeGuests;
+
+/// <summary>H33: takes and deletes the snapshots of a registered guest.</summary>
+/// <remarks>The entry in the record is written first and deleted last, so that a repetition knows which snapshots are its own.</remarks>
+sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
+{
+    /// <returns>The new top of the first disk.</returns>
+    public async Task<VolumeReply?> TakeAsync(string name, string quiesce)
+    {
+        var snapshot = new SpreadSnapshot(context, name);
+        if (guest.Record.Snapshots.FirstOrDefault(entry => entry.Name == name) is { } earlier)
+        {
+            await snapshot.RemoveAsync(earlier.Disks is null ? guest.Reply.Disks : throw Refusal.Conflict(
+                $"guest '{guest.Name}' already has a snapshot '{name}'. Choose another name, or delete that snapshot."));
+        }
+        var disks = await ReadDisksAsync();
+        snapshot.RefuseTakenName(disks);
+        // Only the host of a running guest has its present firmware state.
+        var host = guest.IsRunning ? guest.Reply.Host : await guest.FindHostAsync();
+        await guest.StepAsync(new(RecordAction.PutSnapshot, name), host);
+        try
+        {
+            var done = await snapshot.TakeAsync(disks, quiesce);
+            await CompleteAsync(name, host);
+            context.Progress.Change(details => details with { Instant = done.Guest });
+            return done.Result;
+        }
+        catch (Exception failed) when (failed is Refusal or OperationCanceledException)
+        {
+            if (await snapshot.TryRemoveAsync(disks))
+            {
+                await guest.StepAsync(new(RecordAction.DropSnapshot, name));
+            }
+            throw;
+        }
+    }
+
+    public async Task DeleteAsync(DeleteGuestSnapshotRequest request)
+    {
+        if (guest.Reply.Unfinished is { } command)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is being reverted or deleted. If that was interrupted, repeat '{command}'.");
+        }
+        var list = await GuestSnapshotList.ReadAsync(context, guest, (await PoolDisks.ReadAsync(context)).Find);
+        var (name, _, _, disks, hasEntry) = list.Get(request.Snapshot.Trim());
+        foreach (var disk in disks.Where(_ => request is { Pull: false, DropInternalSnapshots: not true }))
+        {
+            await RefuseLossAsync(disk, name);
+        }
+        foreach (var disk in disks.Where(_ => !guest.IsRunning))
+        {
+            await new StoppedGuestCheck(context, disk.Domain.Url).BeforeChangeAsync(disk.Top.Volume);
+        }
+        for (var done = 0; done < disks.Count; done++)
+        {
+            context.Progress.Step = ((double)done / disks.Count, 1.0 / disks.Count);
+            await disks[done].RunAsync(
+                context, new DeleteSnapshotRequest(name, request.Pull, request.BytesPerSecond, request.DropInternalSnapshots));
+        }
+        if (hasEntry)
+        {
+            await guest.StepAsync(new(RecordAction.DropSnapshot, name));
+        }
+    }
+
+    async Task<List<PlacedDisk>> ReadDisksAsync()
+    {
+        if (guest.Reply.Outside is { } drive)
+        {
+            context.WarnOnce($"the snapshot omits {drive}, which is not in the pool");
+        }
+        var pool = await PoolDisks.ReadAsync(context);
+        return guest.Reply.Disks is [] ? throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool.")
+            : [.. guest.Reply.Disks.Select(pool.Get)];
+    }
+
+    async Task CompleteAsync(string name, string? host)
+    {
+        Dictionary<string, DateTimeOffset> times = [];
+        foreach (var disk in await ReadDisksAsync())
+        {
+            times[disk.Id] = GuestSnapshotList.LatestTimeOf(await disk.SnapshotsAsync(context));
+        }
+        var after = (await guest.StepAsync(new(RecordAction.PutSnapshot, name, times), host)).Record;
+        if (after.Run != guest.Record.Run || !after.Guest.Disks.ToHashSet().SetEquals(guest.Reply.Disks))
+        {
+            throw Refusal.Conflict($"no snapshot was taken, because guest '{guest.Name}' was started or changed meanwhile. Try again.");
+        }
+    }
+
+    /// <summary>R63: a refusal at the second disk would leave the snapshot incomplete.</summary>
+    async Task RefuseLossAsync(PlacedDisk disk, string name)
+    {
+        var chain = await disk.SnapshotsAsync(context, withInternal: true);
+        var above = chain.Snapshots.TakeWhile(one => one.Name != name).LastOrDefault()?.Volume ?? chain.Volume;
+        InternalSnapshots.RefuseLoss((chain.Internal ?? []).Where(layer => layer.Volume == above), "the snapshot was not deleted");
+    }
+}

@@ -1,0 +1,107 @@
+using OvirtSpm.Api.Http;
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Domains;
+
+namespace OvirtSpm.Workflows.WholeGuests;
+
+/// <inheritdoc cref="IWholeGuests"/>
+/// <param name="self">The address of this node's API.</param>
+/// <param name="readDomains">Reads the host's domains, which may change while the node runs.</param>
+sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> readDomains) : IWholeGuests
+{
+    public async Task<GuestInfoReply> GetAsync(Caller caller, string guest) => await (await DescriptionAsync(caller, guest)).InfoAsync();
+
+    public async Task<IReadOnlyList<GuestSnapshotReply>> SnapshotsAsync(Caller caller, string guest) =>
+        await (await DescriptionAsync(caller, guest)).SnapshotsAsync();
+
+    public async Task<DefinitionReply> StartAnywhereAsync(Caller caller, string guest, StartGuestRequest request)
+    {
+        var context = ContextOf(caller);
+        var found = await WholeGuest.ReadAsync(context, self, guest);
+        var (reply, loads) = (found.Reply, new HostLoads(context, self) { NeedsAdmission = caller.Role < Role.Admin });
+        // Its own host also explains why a blocked or damaged guest cannot start.
+        var host = found.IsRunning || reply.State is DefinitionReply.Moving or DefinitionReply.Damaged ? reply.Host
+            : (await loads.ChooseAsync(reply.Name, HostLoads.MemoryOf(reply), reply))[0];
+        if (host != reply.Host && reply.Host is not null)
+        {
+            await RefuseSavedAsync(context, found);
+        }
+        await using var there = context.Connect(self);
+        return await (await there.OnAsync(host)).StartGuestAsync($"{reply.Uuid}", request);
+    }
+
+    public Task<PlugDiskReply?> PassOnAsync(Caller caller, PlugDiskRequest request) =>
+        PassOnAsync(caller, request.Domain, there => there.PlugAsync(request));
+
+    public Task<PlugDiskReply?> PassOnAsync(Caller caller, UnplugDiskRequest request) =>
+        PassOnAsync(caller, request.Domain, there => there.UnplugAsync(request));
+
+    async Task<PlugDiskReply?> PassOnAsync(Caller caller, string? guest, Func<NodeClient, Task<PlugDiskReply>> change)
+    {
+        if (string.IsNullOrWhiteSpace(guest) || node.GuestControl is not { } control || !await control.IsKnownAsync(guest.Trim()))
+        {
+            return null;
+        }
+        var context = ContextOf(caller);
+        if (await TryReadAsync(context, guest) is not { Reply.State: not (DefinitionReply.Moving or DefinitionReply.Damaged) } found)
+        {
+            return null;
+        }
+        var isOwn = (found.Reply.Host ?? node.Status().Name) == node.Status().Name;
+        var mayRun = found.IsRunning || found.Reply is { State: DefinitionReply.Interrupted, Down: null };
+        // A script may start the guest with virsh on the host on which it has changed the definition.
+        var host = isOwn || found.Record.IsDefinedHere && !mayRun ? null : await found.FindHostAsync();
+        if (host is not null)
+        {
+            await using var there = context.Connect(self);
+            return await change(await there.OnAsync(host)) with { Host = host };
+        }
+        if (mayRun && !isOwn)
+        {
+            throw Refusal.Unavailable($"guest '{found.Name}' was not changed, because it may be running on '{found.Reply.Host}', whose "
+                + $"node does not answer. Start that node, or stop the guest with 'spm guest stop {found.Word}'.");
+        }
+        if (!mayRun && !(isOwn && found.Record.IsDefinedHere))
+        {
+            await found.AskAsync(null, own => own.Steps.DefineAsync($"{found.Reply.Uuid}"));
+        }
+        return null;
+    }
+
+    /// <summary>G7: a start on another host would make the saved memory unusable.</summary>
+    static async Task RefuseSavedAsync(WorkflowContext context, WholeGuest guest)
+    {
+        var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
+        if (guest.Reply.Disks.SelectMany(pool.WithId).FirstOrDefault() is not { } disk)
+        {
+            return;
+        }
+        var users = await PoolHosts.CollectAsync(
+            context.Connect, disk.Domain.Url, [guest.Reply.Host!], there => there.DefinitionsAsync(disk.Top.Volume));
+        if (guest.Reply.Down == DownCause.Saved || users.Exists(user => user.Guest == guest.Name && user.State == GuestUserReply.Saved))
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is saved on '{guest.Reply.Host}', which receives no guests now. Start it "
+                + "there, or name another host to give up its memory.");
+        }
+    }
+
+    async Task<WholeGuest?> TryReadAsync(WorkflowContext context, string guest)
+    {
+        try
+        {
+            return await WholeGuest.ReadAsync(context, self, guest);
+        }
+        catch (Refusal unknown) when (unknown.Reason == GuestRequest.NotRegistered)
+        {
+            return null;
+        }
+    }
+
+    async Task<GuestDescription> DescriptionAsync(Caller caller, string guest)
+    {
+        var context = ContextOf(caller);
+        return new(context, await WholeGuest.ReadAsync(context, self, guest));
+    }
+
+    WorkflowContext ContextOf(Caller caller) => (DiskService.ContextOf(caller) with { Domains = readDomains() }).WithDomainAt(self);
+}

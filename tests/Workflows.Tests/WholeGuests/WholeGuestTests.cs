@@ -1,0 +1,235 @@
+using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Tests.Backups;
+using OvirtSpm.Workflows.WholeGuests;
+
+namespace OvirtSpm.Workflows.Tests.WholeGuests;
+
+/// <summary>The guest <c>vm</c> has a disk in each of two domains.</summary>
+public sealed class WholeGuestTests : IAsyncLifetime
+{
+    BackupWorld world = null!;
+    ModelGuest guest = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        world = await BackupWorld.StartAsync();
+        await PrepareAsync();
+    }
+
+    public ValueTask DisposeAsync() => world.DisposeAsync();
+
+    [Fact, Trait("sweep", "workflows")]
+    public Task H33_an_interrupted_snapshot_is_never_complete_before_all_disks_have_it() => TestCommand.InterruptEverywhereAsync(
+        world.Nodes, PrepareAsync,
+        context => guest.Entries is [{ Entry.Disks: not null }] ? Task.CompletedTask : RunAsync(new SnapshotGuestRequest("one"), context),
+        async () => Assert.Equal(["one complete vm-0 vm-1"], await SnapshotsAsync()),
+        async () => Assert.All(await SnapshotsAsync(), one => Assert.Matches("^one (incomplete.*|complete vm-0 vm-1)$", one)));
+
+    [Fact, Trait("sweep", "workflows")]
+    public Task H33_an_interrupted_revert_blocks_the_guest_until_it_is_repeated() => TestCommand.InterruptEverywhereAsync(
+        world.Nodes,
+        async () =>
+        {
+            await PrepareAsync();
+            await RunAsync(new SnapshotGuestRequest("one"));
+            await world.WriteAsync(guest);
+            await RunAsync(new SnapshotGuestRequest("two"));
+        },
+        context => RunAsync(new RevertGuestRequest("one"), context),
+        async () =>
+        {
+            Assert.Equal(["one complete vm-0 vm-1"], await SnapshotsAsync());
+            Assert.Equal((1, null), (guest.Firmware, guest.Rollback));
+        },
+        async () =>
+        {
+            var depths = (await PoolDisks.ReadAsync(new TestCommand(world.Nodes).Context)).All.Select(disk => disk.Summary.Snapshots.Count);
+            Assert.True(guest.Rollback is not null || depths.All(depth => depth == guest.Firmware));
+        });
+
+    [Fact, Trait("sweep", "workflows")]
+    public Task An_interrupted_deletion_of_a_snapshot_is_completed() => TestCommand.InterruptEverywhereAsync(
+        world.Nodes,
+        async () =>
+        {
+            await PrepareAsync();
+            await RunAsync(new SnapshotGuestRequest("one"));
+        },
+        context => guest.Entries is [] ? Task.CompletedTask : RunAsync(new DeleteGuestSnapshotRequest("one"), context),
+        async () => Assert.Empty(await SnapshotsAsync()));
+
+    [Fact, Trait("sweep", "workflows")]
+    public Task An_interrupted_clone_leaves_no_further_disks() => TestCommand.InterruptEverywhereAsync(
+        world.Nodes, PrepareAsync,
+        async context =>
+        {
+            if (!(await world.AliasesAsync()).SequenceEqual(["copy-vda", "copy-vdb", "vm-0", "vm-1"]))
+            {
+                await RunAsync(new CloneGuestRequest("copy"), context);
+            }
+        },
+        async () =>
+        {
+            await world.AssertDisksAsync("copy-vda", "copy-vdb", "vm-0", "vm-1");
+            var disks = await world.DisksAsync(world.Guests.Single(one => one.Name == "copy"));
+            Assert.Equal(world.Nodes, disks.Select(disk => disk.Node));
+        });
+
+    [Fact, Trait("sweep", "workflows")]
+    public Task An_interrupted_deletion_blocks_the_guest_until_it_is_repeated() => TestCommand.InterruptEverywhereAsync(
+        world.Nodes, PrepareAsync,
+        context => world.Guests is [] ? Task.CompletedTask : RunAsync(new DeleteGuestRequest(Disks: true), context),
+        async () => Assert.Equal((0, 0), (world.Guests.Count, (await world.AliasesAsync()).Count)),
+        async () => Assert.True(guest.Rollback is not null || (await world.AliasesAsync()).Count == 2));
+
+    [Fact]
+    public async Task A_protected_disk_refuses_a_deletion_and_a_revert_before_any_change()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        await world.Nodes[1].AskAsync(new VolumeChange.Protect(true) { Volume = "vm-1" });
+        var before = (await world.DisksAsync(guest)).Select(disk => disk.Top.Volume).ToList();
+
+        await AssertRefusedAsync(new DeleteGuestRequest(Disks: true), "it is protected");
+        await AssertRefusedAsync(new RevertGuestRequest("one"), "it is protected");
+
+        Assert.Equal(before, (await world.DisksAsync(guest)).Select(disk => disk.Top.Volume));
+        Assert.Null(guest.Rollback);
+    }
+
+    [Fact]
+    public async Task H15_a_disk_that_another_guest_uses_is_neither_reverted_nor_deleted()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        (await world.AddGuestAsync("other", 0)).Disks["vdb"] = guest.Disks["vdb"];
+
+        await AssertRefusedAsync(new RevertGuestRequest("one"), "guest 'other' uses it too");
+        await RunAsync(new DeleteGuestRequest(Disks: true));
+
+        await world.AssertDisksAsync("other-0", "vm-1");
+    }
+
+    [Fact]
+    public async Task A_running_guest_is_not_cloned_reverted_or_deleted()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        await world.TryStartAsync(guest);
+
+        GuestRequest[] requests = [new CloneGuestRequest("copy"), new RevertGuestRequest("one"), new DeleteGuestRequest()];
+        foreach (var request in requests)
+        {
+            await AssertRefusedAsync(request, "spm guest stop vm");
+        }
+    }
+
+    [Fact]
+    public async Task H33_a_snapshot_stays_complete_when_an_older_one_from_the_same_second_is_deleted()
+    {
+        foreach (var name in new[] { "one", "two", "three" })
+        {
+            await RunAsync(new SnapshotGuestRequest(name));
+        }
+
+        await RunAsync(new DeleteGuestSnapshotRequest("one"));
+        await RunAsync(new DeleteGuestSnapshotRequest("two"));
+
+        Assert.Equal(["three complete vm-0 vm-1"], await SnapshotsAsync());
+    }
+
+    [Fact]
+    public async Task H33_a_later_snapshot_of_one_disk_does_not_stand_for_the_one_whose_name_it_has()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        var (entry, archive) = guest.Entries[0];
+        var earlier = new Dictionary<string, DateTimeOffset>(entry.Disks!) { [guest.Disks["vdb"]] = entry.Taken.AddHours(-1) };
+        guest.Entries[0] = (entry with { Disks = earlier }, archive);
+
+        Assert.Equal(["one incomplete vm-0"], await SnapshotsAsync());
+        await AssertRefusedAsync(new RevertGuestRequest("one"), "some of its disks lack");
+    }
+
+    [Fact]
+    public async Task H33_a_snapshot_without_an_entry_reverts_only_the_disks_and_says_so()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        guest.Entries.Clear();
+        await world.WriteAsync(guest);
+        var command = new TestCommand(world.Nodes);
+        Assert.Equal(["one disks only vm-0 vm-1"], await SnapshotsAsync());
+
+        await RunAsync(new RevertGuestRequest("one"), command.Context);
+
+        Assert.Equal(2, guest.Firmware);
+        Assert.Contains(command.Notes, note => note.Contains("has only disks", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_revert_keeps_a_disk_that_was_added_since_in_the_pool()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        var added = await world.Nodes[0].AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1 << 20, "cow", "added"));
+        guest.Disks["vdc"] = added.DiskId;
+
+        await RunAsync(new RevertGuestRequest("one"));
+
+        Assert.Equal(["vda", "vdb"], guest.Disks.Keys);
+        await world.AssertDisksAsync("added", "vm-0", "vm-1");
+    }
+
+    [Fact]
+    public async Task R24_a_repeated_request_changes_nothing_and_says_so()
+    {
+        var command = new TestCommand(world.Nodes);
+        world.Nodes[0].Domains = command.Context.Domains;
+        await using var node = command.Connect(world.Nodes[0].Url);
+        var request = new DeleteGuestRequest(Disks: true) { Disk = "vm", Request = DiskSteps.NewId() };
+
+        var first = await new DiskRunner(command.Context, node).SendAsync(request);
+        world.Guests.Add(guest);
+        var second = await new DiskRunner(command.Context, node).SendAsync(request);
+
+        Assert.Equal((true, false), (first.Details?.Changed, second.Details?.Changed));
+        Assert.Single(world.Guests);
+    }
+
+    [Fact]
+    public async Task The_description_of_a_guest_needs_no_more_requests_among_many()
+    {
+        var few = await CountRequestsAsync();
+        for (var number = 0; number < 20; number++)
+        {
+            await world.AddGuestAsync($"other{number}", number % 2);
+        }
+
+        Assert.Equal(few, await CountRequestsAsync());
+    }
+
+    async Task PrepareAsync()
+    {
+        world.Connect();
+        guest = await world.AddGuestAsync("vm", 0, 1);
+    }
+
+    Task<VolumeReply?> RunAsync(GuestRequest request, WorkflowContext? context = null) =>
+        new GuestOperations(world.Nodes[0].Url).RunAsync(context ?? new TestCommand(world.Nodes).Context, request with { Disk = "vm" });
+
+    async Task AssertRefusedAsync(GuestRequest request, string words) =>
+        Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(() => RunAsync(request))).Message, StringComparison.Ordinal);
+
+    async Task<GuestDescription> DescribeAsync(TestCommand command) =>
+        new(command.Context, await WholeGuest.ReadAsync(command.Context, world.Nodes[0].Url, "vm"));
+
+    async Task<List<string>> SnapshotsAsync()
+    {
+        var snapshots = await (await DescribeAsync(new(world.Nodes))).SnapshotsAsync();
+        return [.. snapshots.Select(one => $"{one.Name} {one.State} {string.Join(' ', one.Disks)}")];
+    }
+
+    /// <remarks>A slow machine would add probes, which ask for the status.</remarks>
+    async Task<int> CountRequestsAsync()
+    {
+        var command = new TestCommand(world.Nodes);
+        var info = await (await DescribeAsync(command)).InfoAsync();
+        Assert.Equal(["d1", "d2"], info.Drives.Select(drive => drive.Domain));
+        return command.Sent.Count(request => !request.EndsWith("/status", StringComparison.Ordinal));
+    }
+}
