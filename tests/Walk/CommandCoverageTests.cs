@@ -11,7 +11,7 @@ public sealed class CommandCoverageTests
         [
             "doctor", "status", "events", "manual", "domain info", "domain list", "domain check", "domain guard show", "volume list",
             "health",
-            "volume info", "volume check", "volume measure", "backup list", "backup verify", "disk list", "snapshot list", "template list",
+            "volume info", "volume check", "volume measure", "backup list", "backup verify", "disk list", "template list",
             "image info", "image end", "image check", "image map", "metadata check", "lease show", "lease list", "journal show",
             "task list", "task show", "task wait", "host list", "access list", "guest list", "disk info", "guest info",
         ],

@@ -96,6 +96,7 @@ public sealed class RouteRoleTests
         Operator POST /v1/backups
         Operator DELETE /v1/guest-tasks/{task}
         Operator POST /v1/guest-tasks/{task}/finish
+        Operator POST /v1/guest-tasks/{task}/advance
         Operator POST /v1/volumes/{volume}/migrate-prepare
         Operator POST /v1/leases
         Operator POST /v1/templates/{template}/fetch
@@ -143,7 +144,16 @@ public sealed class RouteRoleTests
         Member POST /v1/guest-volumes
         Admin PUT /v1/definitions/{guest}
         Admin DELETE /v1/definitions/{guest}
-        Admin POST /v1/definitions/{guest}/start
+        Viewer GET /v1/definitions/{guest}
+        Viewer GET /v1/definitions/{guest}/snapshots
+        Viewer GET /v1/load
+        Operator POST /v1/definitions/{guest}/start
+        Operator POST /v1/definitions/{guest}/snapshots
+        Operator POST /v1/definitions/{guest}/snapshot-deletion
+        Admin POST /v1/definitions/{guest}/revert
+        Admin POST /v1/definitions/{guest}/clones
+        Admin POST /v1/definitions/{guest}/deletion
+        Admin POST /v1/definitions/{guest}/steps
         Operator POST /v1/definitions/{guest}/stop
         Admin POST /v1/definitions/{guest}/settings
         Member POST /v1/definitions/{guest}/power-off
