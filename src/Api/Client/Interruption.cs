@@ -6,6 +6,9 @@ static class Interruption
     /// <summary>A node that is up answers most requests within this time, and the command can then clean up after them.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
 
+    /// <summary>The same for a task of the SPM, which completes its rollback also without the command.</summary>
+    public static readonly TimeSpan RollbackGrace = TimeSpan.FromSeconds(5);
+
     static readonly CancellationTokenSource signaled = new();
     static CancellationTokenSource requests = new();
 

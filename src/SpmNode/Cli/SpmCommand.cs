@@ -78,8 +78,6 @@ public static class SpmCommand
     public static async Task<int> RunAsync(string[] arguments)
     {
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, ShutDownOnHangup);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => Interruption.Signal());
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => Interruption.Signal());
         return await RunAsync(arguments, afterSignal: TimeSpan.FromMinutes(2), CancellationToken.None);
     }
 
@@ -98,9 +96,21 @@ public static class SpmCommand
         {
             return exitCode;
         }
-        Task<int> InvokeAsync(ParseResult routed) =>
-            routed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop);
-        return await Failures.GuardAsync(() => new DomainRouter(new TypedCommand(parsed, arguments), InvokeAsync).RunAsync());
+        return await Failures.GuardAsync(() =>
+            new DomainRouter(new TypedCommand(parsed, arguments), routed => InvokeAsync(routed, afterSignal, stop)).RunAsync());
+    }
+
+    static async Task<int> InvokeAsync(ParseResult routed, TimeSpan? afterSignal, CancellationToken stop)
+    {
+        var running = routed.InvokeAsync(new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = afterSignal }, stop);
+        if (afterSignal is null)
+        {
+            return await running;
+        }
+        // The handler of System.CommandLine blocks until the command has ended. These run before it, because they are newer.
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, _ => Interruption.Signal());
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, _ => Interruption.Signal());
+        return await running;
     }
 
     /// <remarks>
