@@ -166,6 +166,9 @@ public sealed record HostReply(
     /// <summary>Only <c>spm host list</c> adds it, for a host with libvirt.</summary>
     public HostLoadReply? Load { get; init; }
 
+    /// <summary>True if the pool has fenced its boot or found it off, and it does not answer; otherwise null.</summary>
+    public bool? Fenced { get; init; }
+
     internal bool RequiresTls => Tls == "only";
 
     /// <summary>The host with the address that <see cref="ShownAddress"/> describes.</summary>

@@ -50,7 +50,7 @@ static class HostProblems
     {
         var (title, word) = ($"'{host.Name}' is lost", Shell.Word(host.Name));
         var sign = host.State == "free" ? "its node was stopped, and it no longer answers" : "it no longer renews its host id";
-        var opening = $"{title}: {sign}";
+        var opening = $"{title}: {(host.Fenced == true ? "it was fenced or found off" : sign)}";
         if (pool.Disks?.ActiveOn(host.HostId) is not [_, ..] disks)
         {
             return new(ProblemCode.HostLost, Severity.Warning, title,
@@ -60,6 +60,11 @@ static class HostProblems
         if (pool.Own.Status.Kind == "file")
         {
             text += ". If it is powered off, start its guests on another host; the file server revokes its locks";
+            return new(ProblemCode.HostLostWithDisks, Severity.Critical, title, text, "spm guest list --all") { Disks = disks };
+        }
+        if (host.Fenced == true)
+        {
+            text += ". Its guests can start on another host now";
             return new(ProblemCode.HostLostWithDisks, Severity.Critical, title, text, "spm guest list --all") { Disks = disks };
         }
         var command = $"spm host confirm-dead {word}";

@@ -67,7 +67,7 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         {
             return host.SinceSeconds < GraceSeconds ? HostCondition.Restarting : HostCondition.Stopped;
         }
-        if (host.State is "fail" or "dead")
+        if (host.State is "fail" or "dead" || host.Fenced == true)
         {
             return HostCondition.Lost;
         }

@@ -125,8 +125,12 @@ sealed class Forwarder(IMembers members, Func<StatusReply> status) : IForwarder,
         }
         catch (Exception failed) when (failed is HttpRequestException or SocketException || failed is OperationCanceledException && !context.RequestAborted.IsCancellationRequested)
         {
-            throw Refusal.Unavailable(SpmSilence.Of(status(), DomainPath.NodeOf(there)).Describe(failed.GetBaseException().Message))
-                .Because(FailoverReasons.SpmLost);
+            var (silence, why) = (SpmSilence.Of(status(), DomainPath.NodeOf(there)), failed.GetBaseException().Message);
+            var text = silence.Name is null && context.Request.Headers[Http.ApiServer.HostHeader] is [{ } host]
+                ? $"host '{Uri.UnescapeDataString(host)}' does not answer at {silence.Url.TrimEnd('/')} ({why.TrimEnd('.')}). "
+                    + "'spm health' shows its state."
+                : silence.Describe(why);
+            throw Refusal.Unavailable(text).Because(FailoverReasons.SpmLost);
         }
     }
 }

@@ -6,15 +6,26 @@ namespace OvirtSpm.Api.Http;
 /// <remarks>A node that has never had its host id cannot have carried out any part of that change.</remarks>
 static class JoinWait
 {
-    static readonly TimeSpan Limit = TimeSpan.FromSeconds(90), Election = TimeSpan.FromSeconds(5), Poll = TimeSpan.FromMilliseconds(50);
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(90);
+
+    static readonly TimeSpan Election = TimeSpan.FromSeconds(5), Poll = TimeSpan.FromMilliseconds(50);
 
     /// <summary>libvirt's hook and other nodes have limits of their own, and a guest's stop must not wait.</summary>
     static readonly string[] Immediate = ["/libvirt/hook", "/definition-steps", "/stop", "/deactivate"];
 
-    public static async Task RunAsync(INodeService node, TimeProvider clock, HttpContext context, RequestDelegate next)
+    /// <param name="stopping">Ends the wait, so that it does not hold up the node's stop.</param>
+    public static async Task RunAsync(
+        INodeService node, TimeProvider clock, HttpContext context, RequestDelegate next, CancellationToken stopping)
     {
         if (!node.IsJoining || !MayWait(context))
         {
+            await next(context);
+            return;
+        }
+        // libvirt's hook would refuse the start, and libvirt does not pass on why.
+        if (context.Request.Path.Value!.EndsWith("/start", StringComparison.Ordinal))
+        {
+            await AwaitJoinAsync();
             await next(context);
             return;
         }
@@ -25,18 +36,24 @@ static class JoinWait
         catch (Refusal early) when (early.Code is RefusalCode.Unavailable or RefusalCode.NotLeader && !context.Response.HasStarted
             && node.IsJoining)
         {
-            if (!await AwaitAsync(() => !node.IsJoining, Limit))
+            if (!await AwaitJoinAsync())
             {
                 throw;
             }
-            await AwaitAsync(() => node.Status().LeaderUrl is not null, Election);
             context.Request.Body.Position = 0;
             await next(context);
         }
 
+        async Task<bool> AwaitJoinAsync()
+        {
+            var hasJoined = await AwaitAsync(() => !node.IsJoining, Limit);
+            await AwaitAsync(() => !hasJoined || node.Status().LeaderUrl is not null, Election);
+            return hasJoined;
+        }
+
         async Task<bool> AwaitAsync(Func<bool> holds, TimeSpan limit)
         {
-            for (var began = clock.GetTimestamp(); !holds() && clock.GetElapsedTime(began) < limit;)
+            for (var began = clock.GetTimestamp(); !holds() && !stopping.IsCancellationRequested && clock.GetElapsedTime(began) < limit;)
             {
                 await Task.Delay(Poll, clock, context.RequestAborted);
             }

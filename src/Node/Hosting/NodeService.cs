@@ -140,6 +140,7 @@ sealed class NodeService : INodeService
     {
         var (record, leader) = (node.Membership.RecordOf(id, generation), node.SpmRole?.Leader);
         var leads = leader is { IsFree: false } && leader.OwnerId == id && leader.Generation == generation;
+        bool? reached = node.Messages?.Reaches.TryGetValue(id, out var known) == true ? known : null;
         return new HostReply(
             id, record?.Name ?? leaseName, state.ToString().ToLowerInvariant(), generation, record?.Url, leads ? "spm" : "hsm", Math.Round(unchanged.TotalSeconds, 1),
             record?.Watchdog.ToString().ToLowerInvariant(), record?.Build, record?.Preference ?? 0, record?.Maintenance ?? false,
@@ -147,7 +148,10 @@ sealed class NodeService : INodeService
                 : !HostIdentity.IsLeaseName(leaseName) ? "other"
                 // A joining host finishes or writes again within 2 T.
                 : unchanged > ControlArea.Timing.JoinFree + ControlArea.Timing.IoTimeout ? "left" : "joining",
-            node.Messages?.Reaches.TryGetValue(id, out var reached) == true ? reached : null, node.Messages?.TlsOf(id, generation));
+            reached, node.Messages?.TlsOf(id, generation))
+        {
+            Fenced = reached != true && record is not null && node.Volumes.Layers.IsFenced(record) ? true : null,
+        };
     }
 
     public async Task<TReply> AskAsync<TReply>(IPoolRequest<TReply> request, IProgress<double>? progress = null, CancellationToken stop = default) => request switch

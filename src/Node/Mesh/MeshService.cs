@@ -55,9 +55,16 @@ sealed class MeshService(
             + "Try again when it does.") : rekeying.RequestAsync();
 
     /// <inheritdoc cref="IPeerMessages.TlsOf"/>
-    public string? TlsOf(HostGeneration generation) =>
-        (generation == directory.Self ? directory.Tls
-            : directory.RecordOf(generation) is { } record ? (record.SpeaksTls, record.RefusesPlain) : (false, false)) switch
+    public string? TlsOf(HostGeneration generation)
+    {
+        if (generation == directory.Self)
+        {
+            return NameOf(directory.Tls);
+        }
+        return directory.RecordOf(generation) is { } record ? NameOf((record.SpeaksTls, record.RefusesPlain)) : null;
+    }
+
+    static string NameOf((bool SpeaksTls, bool RefusesPlain) tls) => tls switch
     {
         (true, true) => "only",
         (true, _) => "yes",

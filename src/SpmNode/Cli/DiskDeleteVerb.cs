@@ -18,6 +18,11 @@ static class DiskDeleteVerb
         return DiskCall.Define(new("delete", $"{what} Prompts for confirmation.") { reference, yes, wipe, discard }, async (parsed, call) =>
         {
             var disk = await call.ReadAsync(disks => disks.GetAsync(parsed.GetValue(reference)!));
+            if (disk.UncheckedHosts is not [] && call.Target.Url is { } url
+                && await DependentGuests.AwaitJoinAsync(CommandContext.Create(stop: call.Stop), url))
+            {
+                disk = await call.ReadAsync(disks => disks.GetAsync(parsed.GetValue(reference)!));
+            }
             if (isTemplate && (await call.AskAsync(new GetVolumeRequest(disk.Volume))).Role != "template")
             {
                 throw Refusal.Conflict($"'{disk.Name}' is not a template. 'spm disk delete' deletes a disk.");

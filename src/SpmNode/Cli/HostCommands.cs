@@ -46,7 +46,7 @@ static class HostCommands
                 ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL", .. loadColumns],
                 hosts.Where(OfflineHostIds.IsListed).Select(h => (string[])
                 [
-                    $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h) + (h.Reached == false ? ", unreachable" : ""),
+                    $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", StateAndReach(h),
                     $"{h.Generation}", $"{h.SinceSeconds:0.0} s", PreferenceText(h.Preference, h.Maintenance),
                     h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "", .. LoadCells(h.Load).Take(loadColumns.Length),
                 ]));
@@ -56,6 +56,9 @@ static class HostCommands
 
     static string[] LoadCells(HostLoadReply? load) =>
         load is null ? ["–", "–", "–"] : [$"{load.Guests}", SizeText.Format(load.UsedBytes), SizeText.Format(Math.Max(0, load.FreeBytes))];
+
+    static string StateAndReach(HostReply host) =>
+        host is { Fenced: true, State: "live" or "unknown" } ? "fenced" : State(host) + (host.Reached == false ? ", unreachable" : "");
 
     static string Tls(string? mode) => mode == "only" ? "required" : mode ?? "";
 

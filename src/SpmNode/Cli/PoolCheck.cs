@@ -83,7 +83,7 @@ static class PoolCheck
     {
         try
         {
-            var others = (await node.HostsAsync()).Count(host => host.HostId != status.HostId && host.State == "live");
+            var others = (await node.HostsAsync()).Count(host => host.HostId != status.HostId && host.State is "live" or "unknown");
             return Finding.Fine("hosts", others switch
             {
                 0 => "no other host is running",

@@ -106,6 +106,25 @@ static class DependentGuests
         }
     }
 
+    /// <summary>A node that is joining reaches no other host. The change would wait for it, and so must the checks before it.</summary>
+    /// <returns>Whether the node has joined during this call.</returns>
+    public static async Task<bool> AwaitJoinAsync(WorkflowContext context, string url)
+    {
+        for (var (began, hasWaited) = (context.Clock.GetTimestamp(), false); ; hasWaited = true)
+        {
+            var (_, status, _) = await DomainQuery.AskOneAsync(context.Connect, url, node => node.StatusAsync());
+            if (status is not { RestartingSeconds: not null, JoinedSeconds: null })
+            {
+                return hasWaited && status is not null;
+            }
+            if (context.Clock.GetElapsedTime(began) > Api.Http.JoinWait.Limit)
+            {
+                return false;
+            }
+            await Task.Delay(TimeSpan.FromSeconds(0.25), context.Clock, context.Stop);
+        }
+    }
+
     /// <param name="condition">What a guest would have to fulfill for the operation to be refused.</param>
     public static async Task<List<DefinedGuestReply>> FindOrWarnAsync(
         WorkflowContext context, string url, string disk, string condition, TimeSpan timeout)
@@ -120,6 +139,10 @@ static class DependentGuests
             }
             return answer;
         }, timeout);
+        if ((failure is not null || silent is not []) && await AwaitJoinAsync(context, url))
+        {
+            return await FindOrWarnAsync(context, url, disk, condition, timeout);
+        }
         if (failure is null && silent is not [])
         {
             var hosts = string.Join(", ", silent.Select(host => $"'{host}'"));

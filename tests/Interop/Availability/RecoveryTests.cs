@@ -32,6 +32,7 @@ public sealed class RecoveryTests
         Assert.Equal("1", await follower.DoAsync("spm disk list | grep -cw second"));
         Assert.Contains("was found off", await follower.DoAsync("spm events --kind host-fenced"));
         Assert.DoesNotContain("off hostb", rack.AgentActions);
+        Assert.Contains("'hostb' is lost: it was fenced or found off", (await follower.TypeAsync("spm health")).Output);
     }
 
     [Fact]

@@ -24,13 +24,16 @@ sealed class LevelWitness(IPowerLevel level, string? settings, TimeSpan firstAt)
     /// <summary>It has reported "off", and the host has renewed afterwards.</summary>
     public bool IsWrong { get; private set; }
 
+    /// <summary>Some of its agents have reported "off", and others "on".</summary>
+    public bool IsPartlyOn { get; private set; }
+
     /// <summary>Why it has failed twice in a row; otherwise null.</summary>
     public string? Failure { get; private set; }
 
     /// <param name="reportsPower">False for a level that never gives a proof.</param>
     public void NoteState(TimeSpan now, PowerState state, bool reportsPower = true)
     {
-        (hasFailed, Failure) = (false, null);
+        (hasFailed, Failure, IsPartlyOn) = (false, null, state == PowerState.PartlyOn);
         if (state == PowerState.Off)
         {
             // A proof that rests on this report keeps its place. The next one needs a new witness.
@@ -39,6 +42,7 @@ sealed class LevelWitness(IPowerLevel level, string? settings, TimeSpan firstAt)
             return;
         }
         (IsWitnessed, IsWrong, changesSinceOff, DueAt) = (reportsPower && state == PowerState.On, false, null, now + Routine);
+        DueAt = IsPartlyOn ? now + Troubled : DueAt;
     }
 
     public void NoteFailure(TimeSpan now, string why)

@@ -34,7 +34,7 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
     public IEnumerable<WarningReply> Warnings =>
         from host in watched.Select(hosts.GetValueOrDefault).OfType<WatchedHost>()
         from level in host.Levels
-        where level.IsWrong || level.Failure is not null
+        where level.IsWrong || level.IsPartlyOn || level.Failure is not null
         select new WarningReply(WarningReply.Care, ProblemOf(host.Record.Name, level)) { Code = ProblemCode.FenceUnready };
 
     TimeSpan Now => clock.GetElapsedTime(0);
@@ -55,10 +55,13 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
     public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
         loops.EveryAsync("watching the power of other hosts", () => hasSuspect ? QuickTick : Tick, StepAsync, stop);
 
-    static string ProblemOf(string host, LevelWitness level) => level.IsWrong
-        ? $"fence level {level.Level.Number} reports that '{host}' is off, but that host is running, so the pool does not use that level. "
-            + "Correct the machine or outlet in its files"
-        : $"fence level {level.Level.Number} of '{host}' does not answer: {level.Failure!.TrimEnd('.')}";
+    static string ProblemOf(string host, LevelWitness level) => level switch
+    {
+        { IsWrong: true } => $"fence level {level.Level.Number} reports that '{host}' is off, but that host is running, so the pool does "
+            + "not use that level. Correct the machine or outlet in its files",
+        { Failure: { } why } => $"fence level {level.Level.Number} of '{host}' does not answer: {why.TrimEnd('.')}",
+        _ => $"fence level {level.Level.Number} reports that one outlet of '{host}' is off. Switch it on, or correct it in the files",
+    };
 
     async Task StepAsync()
     {
