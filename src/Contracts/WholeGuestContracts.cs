@@ -94,6 +94,9 @@ public enum RecordAction
 
     /// <summary>Deletes a blocked guest's record.</summary>
     Delete,
+
+    /// <summary>Saves the edits of the guest on this host without the usual pause.</summary>
+    SaveEdits,
 }
 
 /// <summary>A step of an operation on a whole guest. Only nodes send it.</summary>

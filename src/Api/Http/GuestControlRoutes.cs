@@ -39,6 +39,11 @@ static class GuestControlRoutes
     {
         IGuestCommands Control() => node.GuestControl ?? throw DefinitionRoutes.NoGuests;
         IWholeGuests Guests() => service ?? throw DefinitionRoutes.NoGuests;
+        async Task<DefinitionReply> StartHereAsync(Caller caller, string guest, StartGuestRequest asked)
+        {
+            await (service is null || asked.OnlyIfWanted ? Task.CompletedTask : service.FetchEditsAsync(caller, guest));
+            return await Control().StartAsync(guest, asked with { NeedsAdmission = caller.Role < Role.Admin });
+        }
 
         app.MapGet(Guest, Role.Viewer, (string guest, HttpRequest http) => Guests().GetAsync(DiskRoutes.Who(http), guest));
         app.MapGet($"{Guest}/snapshots", Role.Viewer, (string guest, HttpRequest http) =>
@@ -49,11 +54,11 @@ static class GuestControlRoutes
             var asked = Access.Require(http.HttpContext, body is { Force: true } ? Role.Admin : Role.Operator, body ?? new());
             var caller = DiskRoutes.Who(http);
             return asked.Anywhere == true ? Guests().StartAnywhereAsync(caller, guest, asked with { Anywhere = null })
-                : ApiServer.Audited(node, http, Control().StartAsync(guest, asked with { NeedsAdmission = caller.Role < Role.Admin }));
+                : ApiServer.Audited(node, http, StartHereAsync(caller, guest, asked));
         });
         app.MapPost($"{Guest}/steps", Role.Admin, "guest {action} '{guest}'", (string guest, RecordStep step, HttpRequest http) =>
         {
-            if (step.Action is RecordAction.Read or RecordAction.Check)
+            if (step.Action is RecordAction.Read or RecordAction.Check or RecordAction.SaveEdits)
             {
                 Audit.Suppress(http.HttpContext);
             }

@@ -9,6 +9,9 @@ interface IWholeGuests
 
     Task<DefinitionReply> StartAnywhereAsync(Caller caller, string guest, StartGuestRequest request);
 
+    /// <summary>Before a start on this host: has the guest's former host save its edits, if that answers.</summary>
+    Task FetchEditsAsync(Caller caller, string guest);
+
     /// <summary>Sends a change of a guest's drives to the guest's own host.</summary>
     /// <returns>Null if this host is to make the change.</returns>
     Task<PlugDiskReply?> PassOnAsync(Caller caller, PlugDiskRequest request);

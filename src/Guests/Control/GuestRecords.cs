@@ -8,7 +8,7 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Carries out the steps that clones, snapshots, reverts and deletions need of a guest's record.</summary>
 sealed class GuestRecords(
     LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, GuestRestoration restoration, GuestRemoval removal,
-    GuestFolder folder)
+    LocalTidying tidying, GuestFolder folder)
 {
     public async Task<RecordStepReply> StepAsync(RegisteredGuest guest, RecordStep step)
     {
@@ -41,6 +41,10 @@ sealed class GuestRecords(
                 break;
             case RecordAction.Undefine:
                 await removal.UndefineAsync(RequireBlocked(guest), notes);
+                break;
+            case RecordAction.SaveEdits:
+                await tidying.TrySaveEditsAsync(guest);
+                guest = await store.ReadAsync(guest.Volume);
                 break;
             case RecordAction.Delete:
                 await store.DeleteAsync(RequireBlocked(guest));

@@ -61,6 +61,10 @@ sealed record FirmwareFiles(string? Nvram, string? Tpm)
         return warnings;
     }
 
+    /// <summary>Removes the NVRAM's path if it is the one that libvirt fills in.</summary>
+    public static DomainXml WithoutDefaultPath(DomainXml domain) => PortableXml.Edit(domain, copy =>
+        copy.Root.Elements("os").Elements("nvram").Where(nvram => nvram.Value == DefaultNvram(copy)).Nodes().Remove());
+
     public void Delete()
     {
         if (File.Exists(Nvram))

@@ -49,7 +49,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         var starts = new GuestStarts(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
-        var records = new GuestRecords(host, store, inventory, export, restoration, new(restoration, local, kept, folder), folder);
+        var records = new GuestRecords(host, store, inventory, export, restoration, new(restoration, local, kept, folder), tidying, folder);
         var admission = new GuestAdmission(host, sources, Restarts.Room, Restarts.Fit);
         Control = new(host, store, locator, doubles, starts, shutdown, new(host, store, folder), records, admission, local, folder);
     }

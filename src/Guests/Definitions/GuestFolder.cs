@@ -67,9 +67,15 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
         {
             return null;
         }
-        var others = LibvirtFiles.Read(Root).Select(one => one.Domain).Where(other => other.Uuid != guest.Uuid && other.Name != guest.Name);
-        return others.FirstOrDefault(other => FirmwareFiles.Of(other, Root).Nvram == path)?.Name;
+        return FindNvramUser(LibvirtFiles.Read(Root).Select(one => one.Domain), guest, path);
     }
+
+    /// <summary>The same among the registered guests of all hosts.</summary>
+    public string? FindRegisteredNvramSharer(DomainXml guest) =>
+        FirmwareFiles.Of(guest, Root).Nvram is { } path ? FindNvramUser(LibvirtFiles.In(Location, "*.xml"), guest, path) : null;
+
+    string? FindNvramUser(IEnumerable<DomainXml> all, DomainXml guest, string path) => all.FirstOrDefault(
+        other => other.Uuid != guest.Uuid && other.Name != guest.Name && FirmwareFiles.Of(other, Root).Nvram == path)?.Name;
 
     /// <summary>H11: one guest's variables would be stored as the other's.</summary>
     public void RefuseSharedNvram(DomainXml guest)

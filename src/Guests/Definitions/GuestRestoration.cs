@@ -25,7 +25,13 @@ sealed class GuestRestoration(
                     + $"remove that guest with {undefine}.").Because(VolumeOps.UniqueNames.InUse);
             }
         }
-        folder.RefuseSharedNvram(PortableXml.Edit(guest, copy => FirmwareFiles.UseDefaults(copy)));
+        var placed = PortableXml.Edit(guest, copy => FirmwareFiles.UseDefaults(copy));
+        folder.RefuseSharedNvram(placed);
+        if (folder.FindRegisteredNvramSharer(placed) is { } renamed)
+        {
+            throw Refusal.Conflict($"guest '{renamed}' was once named '{guest.Name}', and keeps its UEFI variables under that name. "
+                + "Choose another name.");
+        }
     }
 
     public async Task<RegisteredGuest> RestoreAsync(GuestArchive archive, GuestNotes notes)

@@ -154,17 +154,19 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     async Task<DomainXml?> EditsOfAsync(RegisteredGuest guest, DomainXml local)
     {
         var portable = await sources.MakePortableAsync(local, guest.Definition);
-        // G10: the definition and the record are corrected at different times.
-        var sorted = DeviceLayout.SortedFingerprint(ErrorPolicy.Corrected(portable));
-        if (sorted == DeviceLayout.SortedFingerprint(ErrorPolicy.Corrected(guest.Definition)) || IsAsWritten(local, portable))
+        if (PlainFingerprint(portable) == PlainFingerprint(guest.Definition) || IsAsWritten(local, portable))
         {
             return null;
         }
         // A disk that has moved to another kind of domain has other driver options than the stored element.
         var rendered = await sources.TryRenderAsync(guest.Definition);
-        var isSame = rendered is not null && sorted == DeviceLayout.SortedFingerprint(await sources.MakePortableAsync(rendered));
+        var isSame = rendered is not null && PlainFingerprint(portable) == PlainFingerprint(await sources.MakePortableAsync(rendered));
         return isSame ? null : portable;
     }
+
+    /// <summary>G10: the definition and the record get their error policy at different times. A clone's record has no NVRAM path.</summary>
+    static string PlainFingerprint(DomainXml portable) =>
+        DeviceLayout.SortedFingerprint(FirmwareFiles.WithoutDefaultPath(ErrorPolicy.Corrected(portable)));
 
     /// <summary>Whether libvirt's definition is as the node has left it, or has the content of its own revision.</summary>
     bool IsAsWritten(DomainXml local, DomainXml portable)

@@ -53,9 +53,8 @@ sealed class LocalTidying(
         return folder.HasLibvirtSnapshots(guest.Name) ? "libvirt has snapshots of it here" : null;
     }
 
-    string Self => host.Membership.Identity.Name;
-
-    async Task<bool> TrySaveEditsAsync(RegisteredGuest guest)
+    /// <returns>False if a later attempt may succeed.</returns>
+    public async Task<bool> TrySaveEditsAsync(RegisteredGuest guest)
     {
         if (folder.Manager is not null || !await local.IsEditedAsync(guest) || await local.EditedAsync(guest) is not { } edited
             || !GuestExport.Fits(edited, guest.Definition))
@@ -64,6 +63,11 @@ sealed class LocalTidying(
         }
         try
         {
+            // The guest may have been started on another host since the last scan.
+            if (((await store.ReadAsync(guest.Volume)).Record?.Host ?? Self) != Self)
+            {
+                return true;
+            }
             var saved = await registration.RegisterAsync(new(DefinitionAction.Register, $"{guest.Uuid}", Direct: true));
             host.Log.Info($"the edits of guest '{guest.Name}' were saved as revision {saved.Revision}");
             return true;
@@ -75,6 +79,8 @@ sealed class LocalTidying(
             return refused.Code is RefusalCode.Invalid or RefusalCode.Conflict or RefusalCode.Unsupported;
         }
     }
+
+    string Self => host.Membership.Identity.Name;
 
     async Task<bool> TryRemoveLeftoverAsync(RegisteredGuest guest)
     {

@@ -19,6 +19,8 @@ sealed class MoveArrivals(LiveHost host)
 
     public bool Has(ulong operation) => open.Values.Any(task => task.Operation == operation);
 
+    public bool Has(string task) => open.ContainsKey(task);
+
     /// <summary>Returns the task for an arrival, creating it if necessary, as for a mark found after a restart.</summary>
     public GuestTask Adopt(string id, Guid volume) =>
         open.GetOrAdd(

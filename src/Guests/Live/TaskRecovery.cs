@@ -142,7 +142,8 @@ sealed class TaskRecovery(LiveHost host, GuestTasks tasks, Func<bool> hasGuests)
             {
                 tasks.Arrivals.Adopt(volume.Mark.Task, volume.Uuid);
             }
-            else if (LiveFlow.KindOf(volume.Mark.Kind) is { } kind)
+            // An arrival marks the snapshots below its volume for a moment, as a backup would.
+            else if (LiveFlow.KindOf(volume.Mark.Kind) is { } kind && !tasks.Arrivals.Has(volume.Mark.Task))
             {
                 tasks.Resume(new TaskNote(volume.Mark.Task, kind, "", "", [volume.Uuid]), ends);
             }

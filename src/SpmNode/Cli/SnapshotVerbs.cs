@@ -114,6 +114,10 @@ static class SnapshotVerbs
             {
                 (named, called) = ([one], word);
             }
+            else if (called is null && parsed.GetValue(guest) is not null && named is [var only] && !await IsVolumeAsync(call, only))
+            {
+                throw Refusal.NotFound($"no disk is named '{only}'. To name the snapshot, use --name {Shell.Word(only)}.");
+            }
             await TakeAsync(
                 call, named, called, parsed.GetValue(quiesce)!, parsed.GetValue(guest), parsed.GetValue(on), parsed.GetValue(requestId));
         }).In(parsed => Pair(parsed) is (var one, not null)

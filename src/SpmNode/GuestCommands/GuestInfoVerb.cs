@@ -45,7 +45,7 @@ static class GuestInfoVerb
     static string Describe(GuestDriveReply drive)
     {
         var place = drive.Domain is { } domain ? $"in domain '{domain}'" : "in no domain that answers";
-        var size = drive is { SizeBytes: { } all, UsedBytes: { } used } ? $", {SizeText.Format(used)} used of {SizeText.Format(all)}" : "";
+        var size = drive is { SizeBytes: { } all, UsedBytes: { } used } ? $", {SizeText.Format(all)}, using {SizeText.Format(used)}" : "";
         return $"{drive.Name ?? drive.Disk} {place}{size}{(drive.ReadOnly ? ", read-only" : "")}";
     }
 }

@@ -85,7 +85,8 @@ sealed class GuestSnapshotVerbs(string? url, string guest, string? id, bool asJs
             throw Refusal.NotFound(
                 $"guest '{guest}' has no snapshot '{name}'. 'spm snapshot list --guest {Shell.Word(guest)}' shows its snapshots.");
         }
-        return $"all changes of guest '{guest}' since '{name}' will be lost"
+        var disks = string.Join(", ", snapshots[newer.Count].Disks);
+        return $"all changes of guest '{guest}' since '{name}' will be lost (disks: {disks})"
             + (newer is [] ? "" : $", as will the snapshots {string.Join(", ", newer)}");
     }
 }

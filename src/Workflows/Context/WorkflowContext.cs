@@ -23,6 +23,9 @@ sealed record WorkflowContext(ConnectNode Connect)
     /// <summary>Receives the progress, and the notes for the user.</summary>
     public DiskProgress Progress { get; init; } = new();
 
+    /// <summary>Receives the id of each task that the operation runs as a step.</summary>
+    public Action<string> OnStep { get; init; } = _ => { };
+
     public CancellationToken Stop { get; init; }
 
     /// <summary>True once the user's terminal has closed. A task that a node completes by itself is then left running.</summary>

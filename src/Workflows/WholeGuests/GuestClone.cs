@@ -61,6 +61,11 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         {
             throw Refusal.Conflict($"guest '{original.Name}' has no writable disk in the pool.");
         }
+        if (await original.FindSavingHostAsync(drives[0].Disk) is { } host)
+        {
+            throw Refusal.Conflict($"guest '{original.Name}' was not cloned, because it is saved on '{host}', so its disks lack what is in "
+                + "its memory. Start it there, and shut it down.");
+        }
         await using var home = context.Connect(drives[0].Disk.Domain.Url);
         await RequireVacancyAsync(home, definition);
         var domains = drives.Select(one => one.Disk.Domain.Url).Distinct().ToList();
@@ -131,6 +136,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
                 Parent: template, Source: disk.Top.Volume, Unique: true, Flat: disk.Top.Flat == true);
             context.Progress.Step = ((double)done / drives.Count, 1.0 / drives.Count);
             await using var node = context.Connect(disk.Domain.Url);
+            context.OnStep(wanted.Request!);
             var copy = await node.AskAsync(wanted, context.Progress, context.Stop);
             RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, GuestCopy.DiskName(name, drive.Target, taken));
         }

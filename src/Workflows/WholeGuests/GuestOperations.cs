@@ -33,7 +33,7 @@ sealed class GuestOperations(string self) : IGuestOperations
         switch (request)
         {
             case CloneGuestRequest clone:
-                result = await new GuestClone(context, guest, clone).RunAsync();
+                result = await new GuestClone(context, await guest.SaveEditsAsync(), clone).RunAsync();
                 break;
             case DeleteGuestRequest deletion:
                 await new GuestDeletion(context, guest, deletion).RunAsync();

@@ -65,9 +65,18 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
             throw Refusal.Conflict($"disk '{disk.Name}' cannot be reverted, because another disk was created from its newer snapshot "
                 + $"'{shared.Name}'. Delete that disk first.");
         }
+        // Another guest may have used the disk in between.
+        if (!guest.Reply.Disks.Contains(disk.Id) && newer.Find(one => !IsOwn(one.Name, disk)) is { } foreign)
+        {
+            throw Refusal.Conflict($"disk '{disk.Name}' cannot be reverted, because it was detached, and has got snapshot '{foreign.Name}' "
+                + $"since. To give that up, run 'spm snapshot delete {Shell.Word(disk.Name)} {Shell.Word(foreign.Name)}'.");
+        }
         var lost = newer.Select(one => one.Volume).Append(chain.Volume);
         InternalSnapshots.RefuseLoss((chain.Internal ?? []).IntersectBy(lost, layer => layer.Volume), "the guest was not reverted");
     }
+
+    bool IsOwn(string snapshot, PlacedDisk disk) =>
+        guest.Record.Snapshots.Any(entry => entry.Name == snapshot && entry.Disks?.ContainsKey(disk.Id) == true);
 
     /// <summary>The guest keeps its present name, and loses the drives with which it could not start.</summary>
     async Task<GuestArchive> PrepareAsync(GuestArchive archive, FoundSnapshot snapshot)
@@ -82,7 +91,8 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
             {
                 continue;
             }
-            var cause = drive.ReadOnly ? "is not in the pool any more" : "is not part of the snapshot";
+            var isGone = drive.ReadOnly || snapshot.HasEntry;
+            var cause = isGone ? "is not in the pool any more" : "is not part of the snapshot";
             context.Warn($"{drive.Target} ({disk.Alias ?? $"{disk.Id}"}) {cause}, so the guest is reverted without it");
             (drive.IsCdrom ? drive.Element.Element("source")! : drive.Element).Remove();
         }

@@ -51,7 +51,9 @@ sealed class GuestSnapshotList(WholeGuest guest, IReadOnlyDictionary<PlacedDisk,
             return new(entry.Name, entry.Taken, GuestSnapshotReply.Incomplete, WithName(entry.Name), HasEntry: true);
         }
         var disks = chains.Keys.Where(disk => times.TryGetValue(disk.Id, out var latest) && Of(disk, entry.Name)?.Taken <= latest).ToList();
-        var state = IsWhole(disks, entry.Name, times.Count) ? GuestSnapshotReply.Complete : GuestSnapshotReply.Incomplete;
+        // A disk that was detached and deleted is not missed.
+        var expected = times.Keys.Count(id => guest.Reply.Disks.Contains(id) || chains.Keys.Any(disk => disk.Id == id));
+        var state = IsWhole(disks, entry.Name, Math.Max(1, expected)) ? GuestSnapshotReply.Complete : GuestSnapshotReply.Incomplete;
         return new(entry.Name, entry.Taken, state, disks, HasEntry: true);
     }
 

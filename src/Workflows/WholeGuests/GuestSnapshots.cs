@@ -17,6 +17,10 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         }
         var disks = await ReadDisksAsync();
         snapshot.RefuseTakenName(disks);
+        if (await guest.FindSavingHostAsync(disks[0]) is not null)
+        {
+            context.Warn($"guest '{guest.Name}' is saved, and the snapshot lacks its memory, so a revert is like a power cut");
+        }
         // Only the host of a running guest has its present firmware state.
         var host = guest.IsRunning ? guest.Reply.Host : await guest.FindHostAsync();
         await guest.StepAsync(new(RecordAction.PutSnapshot, name), host);

@@ -1,6 +1,7 @@
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
@@ -74,6 +75,33 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
             throw Refusal.Conflict($"guest '{Name}' was not {what}, because its newest data is not in the pool, but in {drive} on "
                 + $"'{host}'. {OutsideData.Advice(Name, host)}.");
         }
+    }
+
+    /// <param name="disk">Any disk of the guest.</param>
+    /// <returns>The guest's host if that has its saved memory; otherwise null.</returns>
+    public async Task<string?> FindSavingHostAsync(PlacedDisk disk)
+    {
+        if (IsRunning || Reply.Host is not { } host)
+        {
+            return null;
+        }
+        var users = await PoolHosts.CollectAsync(context.Connect, disk.Domain.Url, [host], node => node.DefinitionsAsync(disk.Top.Volume));
+        var isSaved = Reply.Down == DownCause.Saved || users.Exists(user => user.Guest == Name && user.State == GuestUserReply.Saved);
+        return isSaved ? host : null;
+    }
+
+    /// <summary>H34: has the guest's own host save its edits now, before the record's definition is used elsewhere.</summary>
+    /// <remarks>A guest that has never run has no host, so any host may have edited it.</remarks>
+    public async Task<WholeGuest> SaveEditsAsync()
+    {
+        if (Reply.State != DefinitionReply.Stopped)
+        {
+            return this;
+        }
+        var hosts = (await AskAsync(null, node => node.HostsAsync())).Where(PoolHosts.MayAnswer).Select(host => host.Name);
+        await PoolHosts.CollectAsync<RecordStepReply>(context.ConnectAsNode, url, hosts.Where(host => host == (Reply.Host ?? host)),
+            async node => [await node.RecordStepAsync($"{Reply.Uuid}", new(RecordAction.SaveEdits))]);
+        return await ReadAsync(context, url, $"{Reply.Uuid}");
     }
 
     /// <inheritdoc cref="OtherUsers.FindAsync"/>

@@ -30,6 +30,20 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         return await (await there.OnAsync(host)).StartGuestAsync($"{reply.Uuid}", request);
     }
 
+    public async Task FetchEditsAsync(Caller caller, string guest)
+    {
+        try
+        {
+            var found = await WholeGuest.ReadAsync(ContextOf(caller), self, guest);
+            await (found.Reply.Host == node.Status().Name ? Task.CompletedTask : found.SaveEditsAsync());
+        }
+        catch (Refusal refused)
+        {
+            // The start reports its own obstacles, and the former host reports the edits.
+            DiagnosticLog.Tasks.Debug($"the edits of guest '{guest}' were not fetched: {refused.Message}");
+        }
+    }
+
     public Task<PlugDiskReply?> PassOnAsync(Caller caller, PlugDiskRequest request) =>
         PassOnAsync(caller, request.Domain, there => there.PlugAsync(request));
 
@@ -72,13 +86,7 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
     static async Task RefuseSavedAsync(WorkflowContext context, WholeGuest guest)
     {
         var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
-        if (guest.Reply.Disks.SelectMany(pool.WithId).FirstOrDefault() is not { } disk)
-        {
-            return;
-        }
-        var users = await PoolHosts.CollectAsync(
-            context.Connect, disk.Domain.Url, [guest.Reply.Host!], there => there.DefinitionsAsync(disk.Top.Volume));
-        if (guest.Reply.Down == DownCause.Saved || users.Exists(user => user.Guest == guest.Name && user.State == GuestUserReply.Saved))
+        if (guest.Reply.Disks.SelectMany(pool.WithId).FirstOrDefault() is { } disk && await guest.FindSavingHostAsync(disk) is not null)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is saved on '{guest.Reply.Host}', which receives no guests now. Start it "
                 + "there, or name another host to give up its memory.");

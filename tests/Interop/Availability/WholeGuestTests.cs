@@ -57,15 +57,18 @@ public sealed class WholeGuestTests(ITestOutputHelper output)
         await using var rack = await Rack.StartAsync(agent: null, restarts: true);
         var (a, b) = (rack.A, rack.B);
         await CountingGuest.CreateAsync(rack, "golden", CountingGuest.SeaBios, then: """
-            spm guest detach golden golden-disk; spm volume share golden-disk
+            spm guest detach golden golden-disk; spm volume template golden-disk
             spm disk create root --template golden-disk; spm guest attach golden root
             """);
         await a.UntilAsync("spm health | grep \"guest 'golden' is not registered, so it would lose\"");
         await a.DoAsync("spm guest register golden; virsh desc golden --config edited");
         await b.UntilAsync("grep edited /var/lib/spm/guests/golden.xml");
+        await a.DoAsync("virsh desc golden --config fresh");
 
-        await b.DoAsync("spm guest clone golden web --restart; spm guest start web --on hosta");
+        await b.DoAsync("spm guest clone golden web --restart; virsh desc web | grep fresh; virsh desc web --config latest");
+        await b.DoAsync("spm guest start web --on hosta");
 
+        Assert.Equal("latest", await a.DoAsync("virsh desc web"));
         Assert.Equal(
             await b.DoAsync("spm volume info root --json | grep -o '\"parent\": *\"[^\"]*'"),
             await b.DoAsync("spm volume info web-vda --json | grep -o '\"parent\": *\"[^\"]*'"));

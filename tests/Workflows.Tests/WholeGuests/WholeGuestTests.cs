@@ -148,6 +148,23 @@ public sealed class WholeGuestTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task H33_a_detached_disk_with_a_later_snapshot_refuses_a_revert_and_a_deleted_one_does_not()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        guest.Disks.Remove("vdb");
+        var holder = world.Nodes[^1];
+        await holder.AskAsync(new VolumeChange.CreateSnapshot("precious") { Volume = "vm-1" });
+
+        await AssertRefusedAsync(new RevertGuestRequest("one"), "has got snapshot 'precious'");
+        await holder.AskAsync(new DeleteVolumeRequest("vm-1", WithSnapshots: true));
+
+        Assert.Equal(["one complete vm-0"], await SnapshotsAsync());
+        var command = new TestCommand(world.Nodes);
+        await RunAsync(new RevertGuestRequest("one"), command.Context);
+        Assert.Contains(command.Notes, note => note.Contains("is not in the pool any more", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task H33_a_snapshot_without_an_entry_reverts_only_the_disks_and_says_so()
     {
         await RunAsync(new SnapshotGuestRequest("one"));
