@@ -117,6 +117,9 @@ public sealed record DiskTaskDetails(
     IReadOnlyList<string> Notes, string? Waits = null, IReadOnlyList<DrainedDisk>? Moves = null, int? Left = null,
     DrainDeviceReply? Lun = null, long? BeforeBytes = null)
 {
+    /// <summary>The ids of the tasks that it has run as its steps. A move or a drain lists none.</summary>
+    public IReadOnlyList<string>? Steps { get; init; }
+
     /// <summary>For an operation on a whole guest: whether it has changed anything.</summary>
     public bool? Changed { get; init; }
 

@@ -22,6 +22,9 @@ public sealed record TaskReply(
     /// <summary>The name of the volume that the task creates. The volume itself gets it only at the end.</summary>
     public string? Name { get; init; }
 
+    /// <summary>The name that the task's disk or snapshot had at its start. The volume may get another name later.</summary>
+    public string? Subject { get; init; }
+
     /// <summary>When the task started, by its node's clock. Null if that is not known.</summary>
     public DateTimeOffset? Started { get; init; }
 

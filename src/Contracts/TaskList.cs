@@ -7,24 +7,22 @@ public static class TaskList
     public static IEnumerable<TaskReply> InOrder(IEnumerable<TaskReply> tasks) =>
         tasks.OrderBy(task => task.HasEnded).ThenByDescending(task => task.Ended ?? task.Started);
 
-    /// <summary>Leaves out the steps of a compaction, which are tasks too.</summary>
-    public static List<TaskReply> WithoutSteps(IReadOnlyList<TaskReply> tasks, VolumeNames names)
+    /// <summary>Leaves out the steps of an operation, which are tasks too.</summary>
+    public static List<TaskReply> WithoutSteps(IReadOnlyList<TaskReply> tasks)
     {
-        var compactions = tasks.Where(task => task is { Kind: "compact", Details: not null }).ToList();
-        return [.. tasks.Where(task => !compactions.Exists(whole => IsStep(task, whole, names)))];
+        var steps = tasks.SelectMany(task => task.Details?.Steps ?? []).ToHashSet();
+        var moved = tasks.Where(task => task.Kind == "move").Select(task => task.Subject).ToHashSet();
+        bool IsDeparture(TaskReply task) => task is { Kind: "departure", State: "done", Subject: { } disk } && moved.Contains(disk);
+        return [.. tasks.Where(task => !steps.Contains(task.Task) && !IsDeparture(task))];
     }
 
     public static string KindOf(TaskReply task) => task.Purpose ?? task.Kind;
 
+    /// <param name="snapshot">A snapshot's name or alias; null for the disk itself.</param>
+    public static string? SubjectOf(string? disk, string? snapshot) =>
+        disk is null || snapshot is null ? disk : $"{disk}@{snapshot[(snapshot.LastIndexOf('@') + 1)..].Trim()}";
+
     /// <summary>The name of the disk or snapshot that a task works on, or else its UUID.</summary>
     public static string SubjectOf(TaskReply task, VolumeNames names) =>
-        task.Name ?? task.Deleted?.Alias ?? names.Find(task.Volume) ?? task.Result?.Alias ?? task.Volume;
-
-    static bool IsStep(TaskReply task, TaskReply whole, VolumeNames names)
-    {
-        var isWithin = task.Started >= whole.Started && !(task.Started > whole.Ended);
-        var disk = SubjectOf(task, names).Split('@')[0];
-        var isOnSameDisk = disk == SubjectOf(whole, names) || disk == whole.Result?.Alias;
-        return task is { Details: null, Kind: "merge" or "snapshot" } && isWithin && isOnSameDisk;
-    }
+        task.Subject ?? task.Name ?? task.Deleted?.Alias ?? names.Find(task.Volume) ?? task.Result?.Alias ?? task.Volume;
 }

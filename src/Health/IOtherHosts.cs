@@ -11,4 +11,7 @@ interface IOtherHosts
 
     /// <inheritdoc cref="AskAsync"/>
     Task<StatusReply> StatusAsync(string url);
+
+    /// <inheritdoc cref="AskAsync"/>
+    Task<HostLoadReply> LoadAsync(string url);
 }

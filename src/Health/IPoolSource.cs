@@ -16,6 +16,13 @@ interface IPoolSource
 
     Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request);
 
+    /// <summary>H18: reads only the records that have changed.</summary>
+    Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync() => Task.FromResult<IReadOnlyList<DefinitionReply>>([]);
+
+    /// <param name="host">Null for this one.</param>
+    /// <returns>Null if the host does not answer, or keeps no guests.</returns>
+    Task<HostLoadReply?> LoadAsync(HostReply? host) => Task.FromResult<HostLoadReply?>(null);
+
     /// <summary>Returns this node's state, without I/O.</summary>
     HostReport Own();
 

@@ -48,7 +48,7 @@ static class ProblemList
     {
         foreach (var report in pool.Reports)
         {
-            foreach (var task in TaskList.WithoutSteps(report.Tasks, pool.Names).Where(task => IsStuck(task, report, pool)))
+            foreach (var task in TaskList.WithoutSteps(report.Tasks).Where(task => IsStuck(task, report, pool)))
             {
                 var disk = TaskList.SubjectOf(task, pool.Names);
                 var what = $"the task '{TaskList.KindOf(task)}' of '{disk}'";

@@ -24,5 +24,7 @@ sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisp
 
     public Task<StatusReply> StatusAsync(string url) => clients.At(url).StatusAsync();
 
+    public Task<HostLoadReply> LoadAsync(string url) => clients.At(url).LoadAsync();
+
     public ValueTask DisposeAsync() => clients.DisposeAsync();
 }

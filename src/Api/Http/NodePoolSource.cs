@@ -16,6 +16,22 @@ sealed class NodePoolSource(INodeService node, IOtherHosts? others, IDiskService
 
     public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => node.AskAsync(request);
 
+    public async Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync() =>
+        node.Definitions is { } records ? await records.ListAsync() : [];
+
+    public async Task<HostLoadReply?> LoadAsync(HostReply? host)
+    {
+        try
+        {
+            var load = host is null ? node.GuestControl?.LoadAsync(null) : others?.LoadAsync(host.Url!);
+            return load is null ? null : await load;
+        }
+        catch (Refusal)
+        {
+            return null;
+        }
+    }
+
     public HostReport Own()
     {
         var status = node.Status();

@@ -8,6 +8,8 @@ namespace OvirtSpm.Api.Http;
 /// <summary>The routes of the web UI: its files, its live data and the login session.</summary>
 static class PageRoutes
 {
+    static readonly TimeSpan RefreshLimit = TimeSpan.FromSeconds(2);
+
     public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
         var readings = new LiveReadings(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
@@ -15,8 +17,15 @@ static class PageRoutes
         {
             _ = readings.Space.RecordAsync(loops, app.Lifetime.ApplicationStopping);
         }
-        app.MapGroup("").ExcludeFromDescription().MapGet("/v1/live", Role.Viewer, (HttpContext http) =>
-            LiveStream.SendAsync(http, readings, UserRow(http)));
+        var page = app.MapGroup("").ExcludeFromDescription();
+        page.MapGet("/v1/live", Role.Viewer, (HttpContext http) => LiveStream.SendAsync(http, readings, UserRow(http)));
+        page.MapGet("/v1/live/fresh", Role.Operator, async () =>
+        {
+            // A host or a LUN that hangs must not delay the message of success.
+            await Task.WhenAny(readings.RefreshAsync(), Task.Delay(RefreshLimit));
+            return Results.NoContent();
+        });
+        page.MapGet("/v1/live/size", Role.Viewer, (string? text, long? from) => TypedSize.Read(text ?? "", from ?? 0));
         MapFilesAndSession(app);
     }
 

@@ -30,11 +30,35 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
         }
         return board.Begin(id, request.Kind, request.Volume, request.WhyNotCancelled, (progress, stop) =>
             request is ArrivalRequest asked
-                ? ReceiveAsync(pool, asked, id, progress, stop) : request.WithId(id).AskAsync(pool, progress, stop),
+                ? ReceiveAsync(pool, asked, id, progress, stop) : RunAsync(pool, request.WithId(id), progress, stop),
             (request as CreateVolumeRequest)?.Alias);
     }
 
     public void SetPurpose(string task, string purpose) => board.SetPurpose(task, purpose);
+
+    async Task<object> RunAsync(IWorkingPool pool, ITaskRequest request, IProgress<double> progress, CancellationToken stop)
+    {
+        // The name is read first, but the request does not wait for it, so that requests keep their order.
+        var naming = request is CreateVolumeRequest ? Task.CompletedTask : NameAsync(pool, request);
+        var result = await request.AskAsync(pool, progress, stop);
+        await naming;
+        return result;
+    }
+
+    async Task NameAsync(IWorkingPool pool, ITaskRequest request)
+    {
+        try
+        {
+            var disk = await pool.AskAsync(new GetVolumeRequest(request.Volume));
+            var snapshot = (request as VolumeChange.DeleteSnapshot)?.Snapshot;
+            var layer = Guid.TryParse(snapshot, out _) ? await pool.AskAsync(new GetVolumeRequest(snapshot)) : null;
+            board.SetSubject(request.Request!, layer?.Alias ?? TaskList.SubjectOf(disk.Alias, snapshot));
+        }
+        catch (Exception unknown) when (Defects.IsExpected(unknown))
+        {
+            // The request itself reports an unknown volume.
+        }
+    }
 
     async Task<object> ReceiveAsync(IWorkingPool pool, ArrivalRequest asked, string id, IProgress<double> progress, CancellationToken stop)
     {

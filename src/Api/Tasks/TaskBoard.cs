@@ -54,16 +54,10 @@ sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
     }
 
     /// <inheritdoc cref="ITaskService.SetPurpose"/>
-    public void SetPurpose(string id, string purpose)
-    {
-        lock (gate)
-        {
-            if (entries.TryGetValue(id, out var entry))
-            {
-                entry.Status = entry.Status with { Purpose = purpose };
-            }
-        }
-    }
+    public void SetPurpose(string id, string purpose) => Change(id, status => status with { Purpose = purpose });
+
+    /// <inheritdoc cref="TaskReply.Subject"/>
+    public void SetSubject(string id, string? subject) => Change(id, status => status with { Subject = subject });
 
     /// <summary>Completes when the task has finished, or immediately if it does not exist.</summary>
     public Task EndOf(string id)
@@ -128,6 +122,17 @@ sealed class TaskBoard(int kept = TaskBoard.Kept, TimeProvider? clock = null)
         DiagnosticLog.Tasks.Debug($"{task.Kind} ended: {Read(entry).Reply().State}");
         entry.Ended.SetResult();
         OnEnded?.Invoke(Read(entry).Reply());
+    }
+
+    void Change(string id, Func<TaskStatus, TaskStatus> change)
+    {
+        lock (gate)
+        {
+            if (entries.TryGetValue(id, out var entry))
+            {
+                entry.Status = change(entry.Status);
+            }
+        }
     }
 
     TaskStatus Read(Entry entry)

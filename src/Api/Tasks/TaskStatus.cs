@@ -16,6 +16,8 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
 
     public string? Name { get; init; }
 
+    public string? Subject { get; init; }
+
     public DateTimeOffset? Started { get; init; }
 
     public string? Purpose { get; init; }
@@ -48,5 +50,6 @@ sealed record TaskStatus(string Id, string Kind, string Volume, string? WhyNotCa
         Result, Deleted, Reason: Error?.Reason)
     {
         Name = Name, Purpose = Purpose, Started = Started, Progressed = HasEnded ? null : Progressed ?? Started, Ended = Ended,
+        Subject = Subject,
     };
 }

@@ -38,7 +38,10 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
 
     readonly Lock gate = new(), drawing = new();
     readonly ConcurrentDictionary<int, HostAnswer> answers = [];
+    readonly ConcurrentDictionary<int, HostLoadReply?> loads = [];
     readonly ConcurrentDictionary<string, string> troubles = [];
+    readonly LostGuests lost = new();
+    readonly SemaphoreSlim listing = new(1);
     IReadOnlyList<HostReply>? hosts;
     DiskIndex? disks;
     TaskCompletionSource drawn = new();
@@ -65,6 +68,17 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
         return new Subscription(this);
     }
 
+    /// <summary>Reads at once what a user's change may have altered, so that the page shows it together with the success.</summary>
+    public async Task RefreshAsync()
+    {
+        if (Volatile.Read(ref viewers) > 0)
+        {
+            await TryAsync("the hosts", ReadHostsAsync);
+            await Task.WhenAll(
+                TryAsync("the volumes", ReadVolumesAsync), TryAsync("the SPM", () => AskAsync(host => host.Role == "spm", default)));
+        }
+    }
+
     void Unsubscribe()
     {
         lock (gate)
@@ -87,17 +101,24 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
             {
                 Rows.Clear();
                 answers.Clear();
+                disks = null;
             }
         }
     }
 
     Task ReadAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync("the hosts", () => RecordsInterval, async () => hosts = await OfLunAsync("the hosts", pool.HostsAsync()), stop),
+        RepeatAsync("the hosts", () => RecordsInterval, ReadHostsAsync, stop),
         RepeatAsync("this node", () => OwnInterval, AwaitHostsAsync, stop),
         RepeatAsync("the SPM", () => LeaderInterval, () => AskAsync(host => host.Role == "spm", stop), stop),
         RepeatAsync("other hosts", () => OthersInterval, () => AskAsync(host => host.Role != "spm", stop), stop),
         RepeatAsync("the events", () => RecordsInterval, ReadEventsAsync, stop),
         RepeatVolumesAsync(stop));
+
+    async Task ReadHostsAsync()
+    {
+        hosts = await OfLunAsync("the hosts", pool.HostsAsync());
+        loads[pool.Own().Status.HostId] = await pool.LoadAsync(null);
+    }
 
     async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read, CancellationToken stop)
     {
@@ -173,8 +194,8 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
             self = own.Status.HostId;
             answers[self] = new HostAnswer(own, null);
             var answered = answers.ToDictionary();
-            PoolPicture.Draw(
-                Rows, new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() });
+            var state = new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() };
+            PoolPicture.Draw(Rows, state, lost.Update(state), loads);
             Rows.Put("history", Space.Samples);
         }
         drawn.TrySetResult();
@@ -193,9 +214,11 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
             if (await HostAnswer.AskAsync(pool, host, clock) is not { } answer)
             {
                 answers.TryRemove(host.HostId, out var _);
+                loads.TryRemove(host.HostId, out var _);
                 return;
             }
             answers[host.HostId] = answer with { HasLeft = answer.Report is null && await HasLeftAsync(host) };
+            loads[host.HostId] = answer.Report is null ? null : await pool.LoadAsync(host);
         });
     }
 
@@ -211,20 +234,32 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
 
     async Task ReadVolumesAsync()
     {
+        await listing.WaitAsync();
         var began = clock.GetTimestamp();
         try
         {
             // This takes as long as the pool is large. The reading of the hosts reveals storage that hangs.
-            var volumes = await pool.VolumesAsync(new ListVolumesRequest());
+            var volumes = await ListVolumesAsync();
+            var registered = await pool.DefinitionsAsync();
             disks = new DiskIndex(volumes);
+            Rows.Put("registered", registered.Select(guest => ($"{guest.Uuid}", (object)guest)));
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }
         finally
         {
+            listing.Release();
             var pause = Math.Clamp(
                 clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesInterval.TotalSeconds, LongestVolumesPause.TotalSeconds);
             volumesNext = clock.GetTimestamp() + (long)(pause * clock.TimestampFrequency);
         }
+    }
+
+    /// <summary>In a directory, the present sizes cost a request for each volume. The hosts report those of the active ones.</summary>
+    async Task<IReadOnlyList<VolumeReply>> ListVolumesAsync()
+    {
+        var volumes = await pool.VolumesAsync(disks is null ? new ListVolumesRequest() : ListVolumesRequest.WithoutSizes);
+        var hasRested = volumes.Any(volume => volume.ActiveOn is [] && disks?.Find(volume.Volume)?.ActiveOn is [_, ..]);
+        return hasRested && pool.Own().Status.Kind == "file" ? await pool.VolumesAsync(new ListVolumesRequest()) : volumes;
     }
 
     TimeSpan VolumesPause() => clock.GetElapsedTime(clock.GetTimestamp(), volumesNext) is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero;

@@ -12,7 +12,7 @@ static class LiveStream
     static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The keepalive interval. It lets both ends detect a dead connection.</summary>
-    static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(10);
+    static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
 
     /// <param name="first">The initial row, which is specific to this viewer.</param>
     public static async Task SendAsync(HttpContext context, LiveReadings readings, string first)

@@ -1,4 +1,5 @@
 using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Web;
@@ -8,20 +9,20 @@ static class PoolPicture
 {
     const int ShownFinishedTasks = 20;
 
-    public static void Draw(LiveRows rows, PoolState pool)
+    /// <param name="lost">The last reports of the hosts that do not answer.</param>
+    public static void Draw(LiveRows rows, PoolState pool, List<HostReport> lost, IReadOnlyDictionary<int, HostLoadReply?> loads)
     {
         var (own, hosts, answers) = (pool.Own.Status, pool.Hosts, pool.Answers);
         var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!)
             .OrderBy(report => report.Status.HostId).ToList();
         var leader = reports.Find(report => report.Status.Role == HostReport.Leading);
-        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind));
+        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind, own.PoolVersion < Superblock.NewestVersion ? true : null));
         rows.Put("health", ProblemList.Of(pool));
-        rows.Put("hosts", hosts.Where(OfflineHostIds.IsListed)
-            .Select(host => ($"{host.HostId}", (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own))));
-        rows.Put("guests",
-            reports.SelectMany(report => report.Guests.Select(guest => ($"{report.Status.HostId}/{guest.Name}", (object)new GuestRow(
-            guest.Name, report.Status.Name, guest.State, guest.Why, guest.StorageError,
-            [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, CauseOf(disk, pool.Names)))])))));
+        rows.Put("hosts", hosts.Where(host => OfflineHostIds.IsListed(host) && !HostRemoval.IsHolder(host.Name)).Select(host =>
+            ($"{host.HostId}",
+                (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own, loads.GetValueOrDefault(host.HostId)))));
+        rows.Put("guests", reports.SelectMany(report => Guests(report, null, pool.Names))
+            .Concat(lost.SelectMany(report => Guests(report, "unknown", pool.Names))));
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
         rows.Put("tasks", Tasks(reports, pool.Names));
@@ -32,9 +33,18 @@ static class PoolPicture
         }
     }
 
+    /// <param name="state">Replaces the state that the host has reported.</param>
+    static IEnumerable<(string, object)> Guests(HostReport report, string? state, VolumeNames names) => report.Guests.Select(guest =>
+    {
+        List<GuestDiskRow> disks = [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, CauseOf(disk, names)))];
+        var isLibvirt = guest.Qmp.StartsWith("libvirt:", StringComparison.Ordinal);
+        var row = new GuestRow(guest.Name, report.Status.Name, state ?? guest.State, guest.Why, guest.StorageError, disks, isLibvirt);
+        return ($"{report.Status.HostId}/{guest.Name}", (object)row);
+    });
+
     static List<TaskRow> Tasks(List<HostReport> reports, VolumeNames names)
     {
-        var whole = TaskList.WithoutSteps([.. reports.SelectMany(report => report.Tasks)], names);
+        var whole = TaskList.WithoutSteps([.. reports.SelectMany(report => report.Tasks)]);
         var tasks = TaskList.InOrder(whole).DistinctBy(task => task.Task).ToList();
         return [.. tasks.Take(tasks.Count(task => !task.HasEnded) + ShownFinishedTasks).Select(task => new TaskRow(
             task.Task, TaskList.KindOf(task), TaskList.SubjectOf(task, names), task.State, Math.Round(task.Progress, 3), task.CanCancel,
@@ -60,11 +70,13 @@ static class PoolPicture
         {
             foreach (var active in report.Status.Active.Where(active => !active.ReadOnly))
             {
-                disks[active.Volume] = new DiskRow(active.AllocatedBytes, null, active.HeldWrites > 0 ? active.HeldWrites : null);
+                disks[active.Volume] = new DiskRow(active.AllocatedBytes, active.HeldWrites > 0 ? active.HeldWrites : null);
             }
-            foreach (var disk in report.Guests.SelectMany(guest => guest.Disks).Where(disk => disk.HighestWrittenBytes is not null))
+            foreach (var disk in report.Guests.SelectMany(guest => guest.Disks))
             {
-                disks[disk.Volume] = new DiskRow(Math.Max(disk.AllocatedBytes, disks.GetValueOrDefault(disk.Volume)?.Allocated ?? 0), disk.HighestWrittenBytes, disks.GetValueOrDefault(disk.Volume)?.Held);
+                var known = disks.GetValueOrDefault(disk.Volume);
+                var allocated = disk.HighestWrittenBytes is null ? known?.Allocated : Math.Max(disk.AllocatedBytes, known?.Allocated ?? 0);
+                disks[disk.Volume] = new DiskRow(allocated, known?.Held);
             }
         }
         return disks.Select(disk => (disk.Key, (object)disk.Value));
@@ -74,14 +86,15 @@ static class PoolPicture
     static double? Rounded(double? value) => value is { } exact && exact > 0 && Math.Pow(10, Math.Floor(Math.Log10(exact)) - 1) is var unit ? Math.Round(exact / unit) * unit : value;
 }
 
-sealed record NodeRow(string Domain, string Name, string Role, string Kind);
+sealed record NodeRow(string Domain, string Name, string Role, string Kind, bool? IsUpgrading);
 
-sealed record GuestRow(string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks);
+sealed record GuestRow(
+    string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks, bool IsLibvirt);
 
 sealed record GuestDiskRow(string Volume, string State, string? Why);
 
 /// <param name="Held">Writes that wait for space.</param>
-sealed record DiskRow(long Allocated, long? Written, long? Held);
+sealed record DiskRow(long? Allocated, long? Held);
 
 sealed record TaskRow(
     string Id, string Kind, string Subject, string State, double Progress, bool CanCancel, string? Error, string? Waits,

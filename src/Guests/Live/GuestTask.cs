@@ -31,6 +31,9 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
     /// </summary>
     public IReadOnlyList<Guid> Images { get; init; } = [];
 
+    /// <inheritdoc cref="TaskReply.Subject"/>
+    public string? Subject { get; init; }
+
     public GuestProgress Status { get; set; } = new(note.Guest);
 
     public double Progress
@@ -100,7 +103,7 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
 
     public TaskReply Reply() => Ended.IsCompleted ? Ended.Result
         : new(Id, Note.Kind, $"{Note.Disks[0]}", isCancelled ? "cancelling" : "running", Math.Round(Progress, 4), CanCancel: true,
-            Guest: Status) { Started = started, Progressed = new DateTimeOffset(progressedTicks, TimeSpan.Zero) };
+            Guest: Status) { Started = started, Progressed = new DateTimeOffset(progressedTicks, TimeSpan.Zero), Subject = Subject };
 
     public void End(VolumeReply? result, Refusal? why)
     {

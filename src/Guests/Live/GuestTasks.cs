@@ -209,6 +209,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
             var task = new GuestTask(note, host.Notes, host.Clock)
             {
                 Images = asked is GuestWork.Backup or GuestWork.Migrate ? [] : [.. disks.Select(disk => disk.Top.Slot!.Image)],
+                Subject = SubjectOf(asked, subjects.First(), all),
             };
             lock (tasks)
             {
@@ -265,6 +266,12 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         }
         DiagnosticLog.Tasks.Debug($"{task.Noun} ended: {task.Reply().State}");
         onEnded(task.Reply());
+    }
+
+    static string? SubjectOf(GuestWork asked, VolumeInfo disk, IEnumerable<VolumeInfo> all)
+    {
+        var snapshot = (asked as GuestWork.Snapshot)?.Name ?? (asked as GuestWork.Merge)?.SnapshotName;
+        return all.FirstOrDefault(volume => volume.Name == snapshot)?.Alias ?? TaskList.SubjectOf(disk.Alias, snapshot);
     }
 
     void RefuseBusy(string guest) => RefuseBusy(guest, Running);

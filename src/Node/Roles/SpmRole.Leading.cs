@@ -129,6 +129,11 @@ sealed partial class SpmRole
                     leaving = await PrepareAsync(wanted, begun, writing, lost);
                     continue;
                 }
+                if (!reasons.HasReason)
+                {
+                    // A user who has asked for a handover has got the answer.
+                    problems.Set(RoleProblem.HandOver, null);
+                }
                 if (outdated.IsCompleted && await outdated is { } reason)
                 {
                     (leaving, isOutdated) = (new Departure(new HandOverOrder(null, reason), null), true);

@@ -16,6 +16,9 @@ sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan pollInterval)
     TimeSpan polledAt = termBeganAt;
     TimeSpan? triedAt;
 
+    /// <summary>Whether the SPM wanted to step down at the last call of <see cref="Next"/>.</summary>
+    public bool HasReason { get; private set; }
+
     public bool IsPollDue(TimeSpan now)
     {
         if (now - polledAt < pollInterval)
@@ -33,6 +36,7 @@ sealed class StepDownReasons(TimeSpan termBeganAt, TimeSpan pollInterval)
                 ? "the lease was requested through a request record"
             : preferences.Maintenance ? "this host is in maintenance"
             : healthProblem;
+        HasReason = why is not null;
         if (why is null || now - triedAt < RetryInterval)
         {
             return null;

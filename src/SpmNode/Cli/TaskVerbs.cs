@@ -77,7 +77,7 @@ static class TaskVerbs
             return 0;
         }
         var names = tasks is [] ? VolumeNames.None : await NameLookup.ReadAsync(node);
-        var shown = TaskList.InOrder(TaskList.WithoutSteps(tasks, names));
+        var shown = TaskList.InOrder(TaskList.WithoutSteps(tasks));
         Output.WriteTable(["TASK", "KIND", "DISK", "STATE", "STARTED (UTC)", "TOOK"], shown.Select(one => new[]
         {
             one.Task, TaskList.KindOf(one), TaskList.SubjectOf(one, names),

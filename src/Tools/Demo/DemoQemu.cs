@@ -6,10 +6,10 @@ using OvirtSpm.Monitor.Qmp;
 
 namespace OvirtSpm.Tools.Demo;
 
-/// <summary>A real QEMU with <c>-machine none</c>. It opens the guest's volume as qcow2 and exports the disk over NBD.</summary>
+/// <summary>A real QEMU that opens the guest's volume as qcow2, and exports the disk over NBD or gives it to a device.</summary>
 /// <remarks>
-/// There are two monitors, because a QMP socket serves one client at a time: one for the node and one for this object. Writes go through
-/// the NBD export, because HMP's qemu-io would block every monitor while the volume is extended.
+/// There are two monitors, because a QMP socket serves one client at a time: one for the node and one for this object. Counted writes go
+/// through the NBD export, because a qemu-io that waits for its write would block every monitor while the volume is extended.
 /// </remarks>
 sealed class DemoQemu : IAsyncDisposable
 {
@@ -47,19 +47,41 @@ sealed class DemoQemu : IAsyncDisposable
     public static async Task<DemoQemu> StartAsync(
         ChildProcesses children, RunDirectory run, string name, string blockDevice, CancellationToken stop)
     {
+        var qemu = await StartAsync(children, run, name, blockDevice, ["-machine", "none"], stop);
+        await qemu.OpenExportAsync(stop);
+        return qemu;
+    }
+
+    /// <summary>Gives the disk to a device instead of an export, because QEMU cannot resize an exported disk. Nothing boots.</summary>
+    /// <inheritdoc cref="StartAsync(ChildProcesses, RunDirectory, string, string, CancellationToken)"/>
+    public static Task<DemoQemu> StartWithDeviceAsync(
+        ChildProcesses children, RunDirectory run, string name, string blockDevice, CancellationToken stop)
+    {
+        var machine = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? "virt" : "q35";
+        var device = $"virtio-blk-pci,drive={DiskNode},id={DiskNode},werror=stop,rerror=stop";
+        string[] hardware = ["-machine", machine, "-accel", "tcg", "-cpu", "max,start-powered-off=on", "-m", "16", "-device", device];
+        return StartAsync(children, run, name, blockDevice, hardware, stop);
+    }
+
+    /// <summary>Starts a write through the device, and does not wait for it.</summary>
+    public Task WriteAsync(long offsetBytes, int lengthBytes, CancellationToken stop) => ExecuteAsync("human-monitor-command", json =>
+        json.WriteString("command-line",
+            $"qemu-io -d /machine/peripheral/{DiskNode}/virtio-backend \"aio_write -q -P 1 {offsetBytes} {lengthBytes}\""), stop);
+
+    static async Task<DemoQemu> StartAsync(
+        ChildProcesses children, RunDirectory run, string name, string blockDevice, string[] machine, CancellationToken stop)
+    {
         var file = BlockDeviceOptions.Parse(blockDevice);
         var fileNode = file["node-name"] ?? "file";
         var (control, watch) = (run.At(name + ".ctl"), run.At(name + ".qmp"));
-        var process = await children.StartAsync(
-            name, emulator.Program,
-            "-machine", "none", "-nodefaults", "-display", "none",
+        var process = await children.StartAsync(name, emulator.Program,
+        [
+            .. machine, "-nodefaults", "-display", "none",
             "-qmp", $"unix:{control},server=on,wait=off", "-qmp", $"unix:{watch},server=on,wait=off",
             "-blockdev", $"{file.With("node-name", fileNode)}",
-            "-blockdev", $"driver=qcow2,node-name={DiskNode},file={fileNode},discard=ignore,detect-zeroes=off");
-        var monitor = await ConnectAsync(process, control, run.Log(name), stop);
-        var qemu = new DemoQemu(process, monitor, watch, run.At(name + ".nbd"));
-        await qemu.OpenExportAsync(stop);
-        return qemu;
+            "-blockdev", $"driver=qcow2,node-name={DiskNode},file={fileNode},discard=ignore,detect-zeroes=off",
+        ]);
+        return new DemoQemu(process, await ConnectAsync(process, control, run.Log(name), stop), watch, run.At(name + ".nbd"));
     }
 
     /// <summary>The guest's disk as the guest sees it.</summary>

@@ -45,16 +45,6 @@ sealed class GuestWriter(NbdClient disk, PatternData pattern, WritePlan plan)
         await CountAsync("flush", () => disk.FlushAsync(stop));
     }
 
-    /// <summary>Follows the plan again and again, until it is stopped or the guest is gone.</summary>
-    public async Task RepeatAsync(CancellationToken stop)
-    {
-        while (Errors == 0)
-        {
-            await RunAsync(Task.CompletedTask, stop);
-            lock (gate) nextOffset = 0;
-        }
-    }
-
     async Task WorkAsync(long endBytes, long began, Task unpacedStart, CancellationToken stop)
     {
         var buffer = new byte[plan.RequestBytes];

@@ -9,7 +9,9 @@ sealed class StayingDemo(DemoOptions options, RunDirectory run, ChildProcesses c
     const long VirtualBytes = 8L << 30;
 
     /// <summary>Each guest rewrites the same range, which bounds the space. Its first pass lets the disk grow for four minutes.</summary>
-    static readonly WritePlan Pass = new(TotalBytes: 512 << 20, PacedBytes: 512 << 20, TimeSpan.FromMinutes(4), 256 << 10, Depth: 1);
+    const int RangeBytes = 512 << 20, WriteBytes = 1 << 20;
+
+    static readonly TimeSpan WritePause = TimeSpan.FromMilliseconds(470);
 
     static readonly string[] Settings = ["--takeover", "quick", "--io-timeout", "3", "--watchdog-timeout", "0"];
 
@@ -33,18 +35,22 @@ sealed class StayingDemo(DemoOptions options, RunDirectory run, ChildProcesses c
         var domain = await new DemoDomain(options, view, run, children).CreateAsync(LunBytes, Settings, stop);
         var nodes = await Task.WhenAll(
             Enumerable.Range(1, options.Hosts).Select(id => NodeProcess.StartAsync(children, run, domain, id, stop)));
-        List<DemoGuest> guests = [];
+        List<DemoQemu> guests = [];
         try
         {
             var spm = await ElectAsync(nodes, stop);
             var others = Array.FindAll(nodes, node => node != spm);
             foreach (var (number, name) in new[] { "db", "web" }.Index())
             {
-                guests.Add(await DemoGuest.StartAsync(children, run, others[number % others.Length], name, VirtualBytes, Pass, stop));
+                var host = others[number % others.Length];
+                await host.CreateVolumeAsync(new($"{Guid.NewGuid()}", Image: null, VirtualBytes, Format: "cow", Alias: name), stop);
+                var active = await host.Api.ActivateAsync(name, readOnly: false).WaitAsync(stop);
+                guests.Add(await DemoQemu.StartWithDeviceAsync(children, run, name, active.BlockDevice, stop));
+                await host.Api.WatchGuestAsync(new(guests[^1].WatchSocket, name)).WaitAsync(stop);
             }
             await AddIdleDisksAsync(spm, stop);
             Invite(others[0], spm);
-            var writing = Task.WhenAll(guests.Select(guest => guest.Writer.RepeatAsync(stop)).Append(Task.Delay(Timeout.Infinite, stop)));
+            var writing = Task.WhenAll(guests.Select(guest => WriteAsync(guest, stop)).Append(Task.Delay(Timeout.Infinite, stop)));
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
@@ -54,6 +60,15 @@ sealed class StayingDemo(DemoOptions options, RunDirectory run, ChildProcesses c
                 await guest.DisposeAsync();
             }
             Array.ForEach(nodes, node => node.Dispose());
+        }
+    }
+
+    static async Task WriteAsync(DemoQemu guest, CancellationToken stop)
+    {
+        for (var offset = 0; ; offset = (offset + WriteBytes) % RangeBytes)
+        {
+            await guest.WriteAsync(offset, WriteBytes, stop);
+            await Task.Delay(WritePause, stop);
         }
     }
 

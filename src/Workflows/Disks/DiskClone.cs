@@ -36,8 +36,11 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
         }
     }
 
-    Task<VolumeReply> CopyAsync(CreateVolumeRequest request, VolumeReply source) =>
-        pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, context.Progress, context.Stop);
+    Task<VolumeReply> CopyAsync(CreateVolumeRequest request, VolumeReply source)
+    {
+        context.OnStep(request.Request!);
+        return pool.AskAsync(request with { Source = source.Volume, Format = source.Format }, context.Progress, context.Stop);
+    }
 
     async Task<bool> IsWrittenAsync(VolumeReply top) => pool is NodeClient node && !LocalDomain.Is((await node.StatusAsync()).Kind)
         && (await node.AskAsync(new ListSnapshotsRequest(top.Volume))).Host is not null;

@@ -72,6 +72,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         var task = await failover.RunAsync(id ?? DiskSteps.NewId(), async attempt =>
         {
             var begun = await begin(attempt!);
+            context.OnStep(begun.Task);
             return IsOfSpm(begun) ? await FollowSpmAsync(begun) : begun;
         });
         return IsOfSpm(task) ? task : await FollowNodeAsync(task);
@@ -82,8 +83,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         var ended = task;
         if (task.State != "done")
         {
-            var watch = new TaskWatch(Node, task, context.Clock);
-            ended = await (task.CanCancel ? watch.FollowAsync(context.Progress, context.Stop) : FollowWithoutCancellingAsync(watch));
+            ended = await FollowUntilSignalAsync(task);
         }
         // The answer to a repeated request about a whole guest has no volume.
         if (task.Details?.Changed is not null)
@@ -98,14 +98,15 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         return ended with { Result = ended.Result ?? await pool.AskAsync(new GetVolumeRequest(task.Volume)) };
     }
 
-    /// <summary>R61: most such tasks end soon after a signal, and the command can then report the outcome.</summary>
-    async Task<TaskReply> FollowWithoutCancellingAsync(TaskWatch watch)
+    /// <summary>R61: most tasks end or roll back soon after a signal, and the command can then report the outcome.</summary>
+    async Task<TaskReply> FollowUntilSignalAsync(TaskReply task)
     {
         using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Clock);
-        using var signal = context.Stop.Register(() => patience.CancelAfter(Interruption.Grace));
-        var last = await watch.FollowAsync(context.Progress, CancellationToken.None, _ => patience.IsCancellationRequested);
+        using var signal = Interruption.Signaled.Register(() => patience.CancelAfter(Interruption.RollbackGrace));
+        var last = await new TaskWatch(Node, task, context.Clock).FollowAsync(
+            context.Progress, task.CanCancel ? context.Stop : CancellationToken.None, _ => patience.IsCancellationRequested);
         return last.HasEnded ? last : throw new WorkCancelledException(
-            $"the task cannot be cancelled, and may still take effect. Follow it with 'spm task wait {last.Task}'.");
+            $"the task has not stopped yet, and may still take effect. Follow it with 'spm task wait {last.Task}'.");
     }
 
     async Task<TaskReply> FollowNodeAsync(TaskReply task)

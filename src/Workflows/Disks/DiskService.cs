@@ -130,10 +130,12 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
     /// <summary>Starts a task with several steps, unless a host is already doing the same work.</summary>
     async Task<TaskReply> BeginAsync(Caller caller, NodeClient own, string kind, DiskRequest request)
     {
-        if (request is CloneDiskRequest or CompactDiskRequest)
+        var name = request switch
         {
-            await DiskCatalog.FindAsync(own, request.Disk);
-        }
+            CloneDiskRequest or CompactDiskRequest => (await DiskCatalog.FindAsync(own, request.Disk)).Alias,
+            MoveDiskRequest => await TryFindNameAsync(own, request.Disk),
+            _ => null,
+        };
         var (subject, goal) = request switch
         {
             CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
@@ -154,13 +156,41 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
             details.TryRemove(expired, out _);
         }
         var id = TaskId.OfSequence(HostId, digest);
-        return WithDetails(board.Begin(id, kind, subject, null, (bar, stop) => WorkAsync(caller, request, id, bar, stop)));
+        var begun = board.Begin(id, kind, subject, null, (bar, stop) => WorkAsync(caller, request, id, bar, stop));
+        name = request is GuestRequest ? TaskList.SubjectOf(subject, SnapshotOf(request)) : name;
+        board.SetSubject(id, name);
+        return WithDetails(begun with { Subject = name });
+    }
+
+    static string? SnapshotOf(DiskRequest request) => request switch
+    {
+        SnapshotGuestRequest asked => asked.Name,
+        RevertGuestRequest asked => asked.Snapshot,
+        DeleteGuestSnapshotRequest asked => asked.Snapshot,
+        _ => null,
+    };
+
+    /// <summary>The disk of an interrupted move may have left already.</summary>
+    static async Task<string?> TryFindNameAsync(NodeClient own, string disk)
+    {
+        try
+        {
+            return (await own.AskAsync(new GetVolumeRequest(disk))).Alias;
+        }
+        catch (Refusal)
+        {
+            return null;
+        }
     }
 
     async Task<object> WorkAsync(Caller caller, DiskRequest request, string id, IProgress<double> bar, CancellationToken stop)
     {
         var progress = details[id] = new DiskProgress(bar);
         var context = ContextOf(caller, waitsForFailover: true) with { Domains = readDomains(), Progress = progress, Stop = stop };
+        if (request is CloneDiskRequest or CompactDiskRequest or GuestRequest)
+        {
+            context = context with { OnStep = step => progress.Change(now => now with { Steps = [.. now.Steps ?? [], step] }) };
+        }
         await using var own = context.Connect(self);
         try
         {

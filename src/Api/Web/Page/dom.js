@@ -19,7 +19,10 @@ export function list(parent, items, key, create, draw) {
   const known = parent.rows_ ??= new Map();
   const wanted = new Map(items.map((item) => [key(item), item]));
   for (const [name, node] of known) {
-    if (!wanted.has(name)) { node.remove(); known.delete(name); }
+    if (wanted.has(name)) continue;
+    if (node.contains(document.activeElement)) parent.closest('section')?.querySelector('h2')?.focus({ preventScroll: true });
+    node.remove();
+    known.delete(name);
   }
   let before = parent.firstElementChild;
   for (const [name, item] of wanted) {
@@ -27,17 +30,39 @@ export function list(parent, items, key, create, draw) {
     if (!node) known.set(name, node = create());
     draw(node, item);
     if (node === before) before = before.nextElementSibling;
-    else parent.insertBefore(node, before);
+    else move(node, parent, before);
   }
 }
 
-// Fills a cell with a button for each [label, action]. describe(label) returns the button's name for screen readers.
+// An element loses the focus when it moves.
+function move(node, parent, before) {
+  const focused = node.contains(document.activeElement) ? document.activeElement : null;
+  parent.insertBefore(node, before);
+  focused?.focus({ preventScroll: true });
+}
+
+// An action is { label, run, why }, where `why` says why it cannot work now. Its button stays within reach, so that it can tell that.
+export function arm(button, { run, why }) {
+  button.setAttribute('aria-disabled', !!why);
+  button.title = why || '';
+  button.onclick = why ? () => tell(why) : run;
+}
+
+// Fills a cell with a button for each action. describe(label) returns the button's name for screen readers.
 export function buttons(cell, actions, describe) {
-  list(cell, actions, ([label]) => label, () => make('button'), (button, [label, action]) => {
-    say(button, label);
-    button.setAttribute('aria-label', describe(label));
-    button.onclick = action;
+  list(cell, actions, ({ label }) => label, () => make('button'), (button, action) => {
+    say(button, action.label);
+    button.setAttribute('aria-label', describe(action.label));
+    arm(button, action);
   });
+}
+
+let fading;
+
+export function tell(text) {
+  say(find('done'), text);
+  clearTimeout(fading);
+  fading = setTimeout(() => say(find('done'), ''), 6000 + 60 * text.length);
 }
 
 export function bar(node, part) {

@@ -1,22 +1,30 @@
-// On a host with several domains, shows a link to each, with its free space or its problem.
-import { chosenDomain } from './ask.js';
+// On a host with several domains, shows a link to each, and reads the guests and disks of the others.
 import { find, list, make, say } from './dom.js';
 import { size } from './format.js';
+import { chosenDomain } from './node.js';
+import { pool } from './pool.js';
 
-let isFollowing = false;
+const disksEveryMs = 30000;
+let isFollowing = false, disksReadAt = 0, changed = () => {};
 
 // The host's other domains, each with its problems and the reply of its node, if there was one.
 export let otherDomains = [];
 
+// The registered guests and the disks of each other domain, by its name. They stay while it does not answer.
+const elsewhere = new Map();
+
 // Calls changed() after each poll. Stops by itself where there is no gateway, or no valid token.
-export async function followDomains(changed) {
+export async function followDomains(onChange) {
+  changed = onChange;
   if (isFollowing) return;
   for (isFollowing = true; ; await new Promise((resolve) => setTimeout(resolve, 5000))) {
+    if (document.hidden) continue;
     try {
       const responses = await Promise.all(['domain', 'health'].map((route) => fetch(`/v1/pool/${route}`)));
       if (!responses.every((response) => response.ok)) break;
       draw(...await Promise.all(responses.map((response) => response.json())));
       changed();
+      await readOtherDomains(Date.now() - disksReadAt > disksEveryMs);
     } catch {
       // The page already shows that the connection is lost.
     }
@@ -48,18 +56,36 @@ function draw(replies, verdicts) {
   });
 }
 
-// Links to the other domains in which a disk matches all of the words.
-export async function searchOtherDomains(words, show) {
-  const links = await Promise.all(otherDomains.map(async ({ name }) => {
-    const read = (route) => fetch(`/v1/domains/${encodeURIComponent(name)}/${route}`, { signal: AbortSignal.timeout(10000) })
-      .then((response) => (response.ok ? response.json() : [])).catch(() => []);
-    const [volumes, guests] = await Promise.all([read('volumes?staleSizes=true'), read('definitions')]);
-    const textOf = (volume) => [volume.alias, volume.volume, ...volume.activeOn,
-      ...guests.filter((guest) => guest.disks.includes(volume.disk)).map((guest) => guest.name)].join('\n').toLowerCase();
-    if (!volumes.some((volume) => !volume.guest && words.every((word) => textOf(volume).includes(word)))) return [];
-    const link = make('a', '', name);
-    link.href = `/?${new URLSearchParams({ domain: name, search: words.join(' ') })}`;
-    return [' ', link];
+export async function readOtherDomains(withDisks) {
+  if (withDisks) disksReadAt = Date.now();
+  await Promise.all(otherDomains.filter(({ reply }) => reply).map(async ({ name }) => {
+    const read = (route) => fetch(`/v1/domains/${encodeURIComponent(name)}/${route}`, { signal: AbortSignal.timeout(5000) })
+      .then((response) => (response.ok ? response.json() : null)).catch(() => null);
+    const [guests, volumes] = await Promise.all([read('definitions'), withDisks && read('volumes?staleSizes=true')]);
+    const known = elsewhere.get(name) ?? { guests: [], disks: [] };
+    elsewhere.set(name, { guests: guests ?? known.guests, disks: volumes ? disksOf(volumes, name) : known.disks });
   }));
-  show(links.flat());
+  changed();
+}
+
+function disksOf(volumes, domain) {
+  const below = new Map(volumes.filter(({ role }) => role === 'internal').map((one) => [one.volume, one]));
+  return volumes.filter(({ part }) => part === 'top' || part === 'template').map((top) => {
+    const layers = new Set([top]);
+    // A set visits what is added meanwhile, and ends a cycle.
+    for (const layer of layers) if (below.has(layer.parent)) layers.add(below.get(layer.parent));
+    const used = [...layers].reduce((sum, layer) => sum + layer.allocatedBytes, 0);
+    return { domain, id: top.disk, name: top.alias ?? '', size: top.virtualSizeBytes, used, depth: layers.size, protected: top.protected };
+  });
+}
+
+export const disksElsewhere = () => [...elsewhere.values()].flatMap(({ disks }) => disks);
+
+// The registered guests of all domains. Those of this domain come last, because they are the freshest.
+export const allRecords = () => [...[...elsewhere.values()].flatMap(({ guests }) => guests), ...pool.registered.values()];
+
+export function linkTo(domain, search) {
+  const link = make('a', '', domain);
+  link.href = `/?${new URLSearchParams({ domain, search })}`;
+  return link;
 }

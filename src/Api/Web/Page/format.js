@@ -16,6 +16,8 @@ export function span(seconds) {
 
 export const count = (number) => number.toLocaleString('en');
 
+export const percent = (part) => `${Math.floor(part * 100)} %`;
+
 export const many = (number, one, more = one + 's') => `${count(number)} ${number === 1 ? one : more}`;
 
 const clock = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });

@@ -1,19 +1,29 @@
 import { confirm } from './ask.js';
 import { buttons, find, list, make, say } from './dom.js';
-import { count, many, span } from './format.js';
+import { count, many, size, span } from './format.js';
+import { action } from './menu.js';
 import { ask } from './node.js';
-import { hasVolumes, isLocal, isLost, isStoppedInUse, leader, may, pool } from './pool.js';
+import { hasVolumes, isLocal, isLost, isStoppedInUse, leader, may, pool, whyNoSpm, whyOffline } from './pool.js';
+import { matches, searched } from './table.js';
 
 const usual = 5;
-let all = false;
+let all = false, lastGuests = [];
 
-find('hosts-all').addEventListener('click', () => { all = !all; drawHosts(); });
+find('hosts-all').addEventListener('click', () => { all = !all; drawHosts(lastGuests); });
 
-export function drawHosts() {
-  const hosts = [...pool.hosts].map(([id, host]) => ({ id, ...host, says: stateOf(host) }))
+// `guests` are the rows of all guests.
+export function drawHosts(guests) {
+  lastGuests = guests;
+  const counts = new Map();
+  for (const { host } of guests.filter(({ record }) => !record || ['running', 'stopping'].includes(record.state))) {
+    counts.set(host, (counts.get(host) ?? 0) + 1);
+  }
+  const hosts = [...pool.hosts].map(([id, host]) => ({ id, ...host, says: stateOf(host), guests: counts.get(host.name) ?? 0 }))
     .filter((host) => host.state !== 'free' || isStoppedInUse(host))
     .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }));
-  const shown = all ? hosts : hosts.slice(0, Math.max(usual, hosts.filter((host) => rank(host) < 2).length));
+  const found = searched() ? hosts.filter((host) => matches({ names: host.name, state: host.says.text })) : [];
+  const usually = all ? hosts : hosts.slice(0, Math.max(usual, hosts.filter((host) => rank(host) < 2).length));
+  const shown = found.length ? found : usually;
   list(find('hosts').tBodies[0], shown, (host) => host.id, create, draw);
   find('hosts-all').hidden = hosts.length <= usual;
   say(find('hosts-all'), all ? 'Show fewer' : `Show all ${count(hosts.length)} hosts`);
@@ -40,20 +50,23 @@ function stateOf(host) {
 function create() {
   const badge = make('span', 'badge', 'SPM');
   badge.title = 'Storage pool manager: the only host that modifies the pool';
-  const row = make('tr', '', make('th', '', make('span'), badge), make('td', '', make('span'), make('span', 'beside')), make('td'), make('td', 'wide'), make('td', 'acts'));
+  const row = make('tr', '', make('th', '', make('span'), badge), make('td', '', make('span'), make('span', 'beside')),
+    make('td', '', make('span'), make('span', 'beside')), make('td', 'wide'), make('td', 'wide version'), make('td', 'acts'));
   row.firstChild.scope = 'row';
   return row;
 }
 
 function draw(row, host) {
-  const [name, state, lease, build, acts] = row.cells;
+  const [name, state, guests, lease, build, acts] = row.cells;
   say(name.firstChild, host.name);
   name.lastChild.hidden = host.role !== 'spm' || isLost(host);
   state.className = host.says.level ?? '';
   say(state.firstChild, host.says.text);
   say(state.lastChild, host.says.more ?? '');
+  say(guests.firstChild, count(host.guests));
+  say(guests.lastChild, host.load?.hasLibvirt ? `${size(Math.max(0, host.load.freeBytes))} of memory free` : '');
   say(lease, host.margin === undefined || !host.lasts ? '–' : `${host.margin} of ${host.lasts} s`);
-  lease.className = host.margin < host.lasts / 3 ? 'bad' : '';
+  lease.classList.toggle('bad', host.margin < host.lasts / 3);
   say(build, (host.build ?? '').replace(/(\+[0-9a-f]{7})[0-9a-f]+$/, '$1'));
   build.title = host.build ?? '';
   buttons(acts, actionsOf(host), (word) => `${word}: ${host.name}`);
@@ -63,14 +76,22 @@ function actionsOf(host) {
   if (!may('admin') || host.kind !== 'node') return [];
   // In a directory, the file server releases a dead host's disks.
   const blocksDisks = hasVolumes(host) && pool.node.kind === 'block';
-  if (host.state === 'dead') return [blocksDisks ? ['Confirm dead', () => askConfirmDead(host)] : ['Forget', () => askForget(host)]];
+  if (host.state === 'dead') {
+    const [label, run] = blocksDisks ? ['Confirm dead', askConfirmDead] : ['Forget', askForget];
+    return [action(label, () => run(host), '', whyNoSpm())];
+  }
   if (isLost(host) || host.state === 'free' || isLocal()) return [];
-  const actions = [[host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host)]];
-  if (!leader()) return actions;
-  if (host.role === 'spm') actions.unshift(['Hand over', () => askHandOver(null)]);
-  else if (!host.maintenance) actions.unshift(['Make SPM', () => askHandOver(host)]);
-  return actions;
+  const isAlone = host.role === 'spm' && [...pool.hosts.values()].every((other) => other.role === 'spm' || whyUnready(other));
+  return [
+    host.role === 'spm' ? action('Hand over', () => askHandOver(null), '', whyNoSpm(), isAlone && 'No other host is ready to take over.')
+      : action('Make SPM', () => askHandOver(host), '', whyNoSpm(), whyUnready(host)),
+    action(host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host), '', whyOffline(), whySilent(host)),
+  ];
 }
+
+const whySilent = (host) => (host.silence || host.kind !== 'node' || !['live', 'unknown'].includes(host.state))
+  && `${host.name} does not answer.`;
+const whyUnready = (host) => whySilent(host) || (host.maintenance && `${host.name} is in maintenance.`);
 
 function askConfirmDead(host) {
   confirm({
@@ -80,7 +101,7 @@ function askConfirmDead(host) {
     yes: 'Release its disks',
     danger: true,
     name: { label: 'Host', value: '' },
-    call: (_, name) => ask('POST', `/hosts/${host.id}/confirm-dead`, { name }),
+    call: ({ name }) => ask('POST', `/hosts/${host.id}/confirm-dead`, { name }),
     done: (reply) => `Released ${many(reply.cleared.length, 'volume')} of ${reply.name}.`,
   });
 }

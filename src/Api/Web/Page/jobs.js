@@ -1,21 +1,20 @@
 // The dialogs of the operations on disks and snapshots.
 import { confirm } from './ask.js';
-import { otherDomains } from './domains.js';
+import { disksElsewhere, otherDomains, readOtherDomains } from './domains.js';
 import { date, many, size } from './format.js';
 import { ask, Refused } from './node.js';
 import { pool } from './pool.js';
+import { checkName, checkTyped, nameOfNow } from './words.js';
 
 const GiB = 2 ** 30;
-const inGiB = (bytes) => +(bytes / GiB).toFixed(3);
+const inGiB = (bytes) => `${+(bytes / GiB).toFixed(3)}G`;
 
-export const allocated = (volume) => pool.disks.get(volume.uuid)?.allocated ?? volume.allocated;
-
-// Starts a disk operation, and waits for its task.
-async function run(method, path, body) {
-  let task = await ask(method, `/disks${path}`, body, { Prefer: 'respond-async' });
-  while (!task.hasEnded) task = await ask('GET', `/disk-tasks/${encodeURIComponent(task.task)}?wait=10`);
-  if (task.state !== 'done') throw new Refused(409, task.error ?? 'The task was cancelled.');
-  return task;
+// A name addresses a disk in all domains of a host. The SPM knows only its own domain.
+async function checkDiskName(name) {
+  checkName(name, 'disk', [...pool.volumes.values()].map((disk) => disk.alias));
+  await readOtherDomains(true);
+  const other = disksElsewhere().find((disk) => disk.name === name);
+  if (other) throw new Refused(409, `Domain ${other.domain} has a disk of this name.`);
 }
 
 // The template is optional.
@@ -28,9 +27,12 @@ export function createDisk(template) {
     text: 'The disk is thin: it uses space only as its guest writes.',
     yes: 'Create',
     name: { label: 'Name', value: '' },
-    choice: templates.length ? { label: 'Template', options, value: template?.uuid, sizes: true } : undefined,
-    field: { label: 'Size', unit: 'GiB', value: 20 },
-    call: (value, name, chosen) => run('POST', '', { name, sizeBytes: Math.round((value || 0) * GiB), template: chosen || undefined }),
+    choice: templates.length ? { label: 'Template', options, value: template?.uuid, hasSize: true } : undefined,
+    size: { label: 'Size', value: '20G', describe: (words) => `The disk will have ${words}.` },
+    call: async ({ name, choice, bytes, run }) => {
+      await checkDiskName(name);
+      return run('POST', '/disks', { name, sizeBytes: bytes, template: choice || undefined });
+    },
     done: (task) => `Created ${task.result.alias}.`,
   });
 }
@@ -42,19 +44,12 @@ export function clone(row) {
     text: 'The new disk is an independent copy. A running guest keeps running.',
     yes: 'Clone',
     name: { label: 'Name', value: `${disk.name}-copy` },
-    call: (_, name) => run('POST', `/${disk.id}/clones`, { name, snapshot }),
+    call: async ({ name, run }) => {
+      await checkDiskName(name);
+      return run('POST', `/disks/${disk.id}/clones`, { name, snapshot });
+    },
     done: () => `Cloned ${disk.name}.`,
   });
-}
-
-// A name addresses a disk in all domains of a host. The SPM knows only its own domain.
-async function checkName(name) {
-  if (name.includes('@')) throw new Refused(400, "Choose a name without '@', which separates a disk from its snapshot.");
-  for (const domain of otherDomains) {
-    const volumes = await fetch(`/v1/domains/${encodeURIComponent(domain.name)}/volumes`, { signal: AbortSignal.timeout(5000) })
-      .then((response) => (response.ok ? response.json() : [])).catch(() => []);
-    if (volumes.some((one) => one.alias === name)) throw new Refused(409, `Domain ${domain.name} has a disk of this name.`);
-  }
 }
 
 export function rename(disk) {
@@ -63,8 +58,8 @@ export function rename(disk) {
     text: 'Its snapshots are renamed with it. Scripts that use the name must be changed.',
     yes: 'Rename',
     name: { label: 'Name', value: disk.name },
-    call: async (_, alias) => {
-      await checkName(alias);
+    call: async ({ name: alias }) => {
+      await checkDiskName(alias);
       await requireName(disk, disk.name);
       return ask('POST', `/volumes/${disk.id}/changes`, { change: 'describe', alias, unique: true });
     },
@@ -78,7 +73,7 @@ export function protect(disk) {
     title: `${word} ${disk.name}?`,
     text: 'A protected disk cannot be deleted, reverted, or replaced by a restore.',
     yes: word,
-    call: () => run(disk.protected ? 'DELETE' : 'POST', `/${disk.id}/protection`),
+    call: ({ run }) => run(disk.protected ? 'DELETE' : 'POST', `/disks/${disk.id}/protection`),
     done: () => `${word}ed ${disk.name}.`,
   });
 }
@@ -88,7 +83,7 @@ export function compact(disk) {
     title: `Compact ${disk.name}?`,
     text: 'This returns the space that its guest has discarded to the pool. It needs room for a copy of the data meanwhile.',
     yes: 'Compact',
-    call: () => run('POST', `/${disk.id}/compact`, {}),
+    call: ({ run }) => run('POST', `/disks/${disk.id}/compact`, {}),
     done: () => `Compacted ${disk.name}.`,
   });
 }
@@ -100,14 +95,14 @@ export function move(disk) {
     text: 'The disk moves with its snapshots. A running guest keeps running.',
     yes: 'Move',
     choice: { label: 'Domain', options, value: options[0][0] },
-    call: (_, __, to) => run('POST', `/${disk.id}/move`, { to }),
+    call: ({ choice: to, run }) => run('POST', `/disks/${disk.id}/move`, { to }),
     done: () => `Moved ${disk.name}.`,
   });
 }
 
 // The row may be a minute old, and its dialog older.
 async function requireName(disk, typed) {
-  if (typed.normalize() !== disk.name.trim().normalize()) throw new Refused(400, `That is not the name of this disk, ${disk.name}.`);
+  checkTyped(typed, 'disk', disk.name);
   const { alias } = await ask('GET', `/volumes/${disk.id}`);
   if ((alias ?? '') !== (disk.alias ?? '')) throw new Refused(409, `This disk is now named ${alias}. Nothing was changed.`);
 }
@@ -125,13 +120,13 @@ export function revert(row) {
   confirm({
     title: `Revert ${disk.name} to ${name}?`,
     text: `Everything that was written after ${taken ? date(taken * 1000) : 'this snapshot'} is lost, and so are newer snapshots. `
-      + `${disk.on.length ? 'Stop its guest first. ' : ''}Type the disk's name to confirm.`,
+      + "Type the disk's name to confirm.",
     yes: 'Revert disk',
     danger: true,
     name: { label: 'Disk', value: '' },
-    call: async (_, typed) => {
+    call: async ({ name: typed, run }) => {
       await requireName(disk, typed);
-      return run('POST', `/${disk.id}/revert`, { snapshot: await volumeOf(row) });
+      return run('POST', `/disks/${disk.id}/revert`, { snapshot: await volumeOf(row) });
     },
     done: () => `Reverted ${disk.name} to ${name}.`,
   });
@@ -147,8 +142,11 @@ export function takeSnapshot(disk) {
     title: `Take a snapshot of ${disk.name}`,
     text: 'The snapshot keeps the current content of this disk. A running guest keeps running.',
     yes: 'Take snapshot',
-    name: { label: 'Name', value: new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-') },
-    call: (_, name) => run('POST', `/${disk.id}/snapshots`, { name }),
+    name: { label: 'Name', value: nameOfNow() },
+    call: ({ name, run }) => {
+      checkName(name, 'snapshot', disk.snapshots.map((snapshot) => snapshot.name));
+      return run('POST', `/disks/${disk.id}/snapshots`, { name });
+    },
     done: () => `Took a snapshot of ${disk.name}.`,
   });
 }
@@ -158,23 +156,28 @@ export function resize(disk) {
     title: `Resize ${disk.name}`,
     text: `Its size is ${size(disk.size)}. A disk cannot be made smaller again.`,
     yes: 'Resize',
-    field: { label: 'New size', unit: 'GiB', value: inGiB(disk.size + 10 * GiB) },
-    call: (value) => {
-      const virtualSizeBytes = Math.round(value * GiB);
-      if (virtualSizeBytes <= disk.size) throw new Refused(400, `Enter more than the current size, ${size(disk.size)}.`);
-      return run('POST', `/${disk.id}/resize`, { sizeBytes: virtualSizeBytes });
+    size: {
+      label: 'New size', value: inGiB(disk.size + 10 * GiB), from: disk.size, isFinal: true,
+      describe: (words) => `${disk.name} will have ${words}.`,
     },
-    done: () => `Resized ${disk.name}.`,
+    call: ({ bytes, run }) => {
+      if (bytes <= disk.size) throw new Refused(400, `Enter more than the current size, ${size(disk.size)}.`);
+      return run('POST', `/disks/${disk.id}/resize`, { sizeBytes: bytes });
+    },
+    done: (task) => `Resized ${disk.name} to ${size(task.result.virtualSizeBytes)}.`,
   });
 }
 
 export function extend(disk) {
   confirm({
     title: `Extend ${disk.name}`,
-    text: `${size(allocated(disk))} of at most ${size(disk.maximum)} is allocated. Volumes of watched guests grow automatically.`,
+    text: `${size(disk.allocated)} of at most ${size(disk.maximum)} is allocated. Volumes of watched guests grow automatically.`,
     yes: 'Extend',
-    field: { label: 'Allocate', unit: 'GiB', value: inGiB(Math.min(allocated(disk) + GiB, disk.maximum)) },
-    call: (value) => extendTo(disk, Math.round(value * GiB)),
+    size: {
+      label: 'Allocate', value: inGiB(Math.min(disk.allocated + GiB, disk.maximum)), from: disk.allocated, isFinal: true,
+      describe: (words) => `${words} will be allocated.`,
+    },
+    call: ({ bytes }) => extendTo(disk, bytes),
     done: (reply) => `${disk.name} has ${size(reply.allocatedBytes)} now.`,
   });
 }
@@ -189,9 +192,9 @@ export async function deleteDisk(disk) {
     yes: 'Delete disk',
     danger: true,
     name: { label: 'Name', value: '' },
-    call: async (_, name) => {
+    call: async ({ name, run }) => {
       await requireName(disk, name);
-      return run('DELETE', `/${disk.id}`);
+      return run('DELETE', `/disks/${disk.id}`);
     },
     done: (task) => `Deleted ${disk.name}; ${size(task.deleted.freedBytes)} freed.`,
   });
@@ -205,7 +208,7 @@ export function deleteSnapshot(row) {
     text: `${disk.name} keeps its current content, but can no longer be reverted to this snapshot.`,
     yes: 'Delete snapshot',
     danger: true,
-    call: async () => run('DELETE', `/${disk.id}/snapshots/${await volumeOf(row)}`),
+    call: async ({ run }) => run('DELETE', `/disks/${disk.id}/snapshots/${await volumeOf(row)}`),
     done: () => `Deleted snapshot ${name}.`,
   });
 }

@@ -1,5 +1,10 @@
 // The web UI's API client.
-import { urlOf } from './ask.js';
+export const chosenDomain = new URLSearchParams(location.search).get('domain');
+
+// The address of an API route. A session is valid for all domains of the host.
+function urlOf(path) {
+  return chosenDomain && path !== '/session' ? `/v1/domains/${encodeURIComponent(chosenDomain)}${path}` : `/v1${path}`;
+}
 
 export class Refused extends Error {
   constructor(status, message, reason) { super(message); this.status = status; this.reason = reason; }
@@ -16,6 +21,17 @@ export async function ask(method, path, body, headers = {}) {
   }
   if (!response.ok) throw await refusalOf(response);
   return response.status === 204 ? null : response.json();
+}
+
+// Starts an operation, and waits for its task. Calls report(task) while that runs.
+export async function runTask(method, path, body, report) {
+  let task = await ask(method, path, body, { Prefer: 'respond-async' });
+  while (!task.hasEnded) {
+    report(task);
+    task = await ask('GET', `/disk-tasks/${encodeURIComponent(task.task)}?wait=1`);
+  }
+  if (task.state !== 'done') throw new Refused(409, task.error ?? 'The task was cancelled.');
+  return task;
 }
 
 async function refusalOf(response) {
@@ -36,9 +52,9 @@ export async function follow({ rows, link, refused }) {
     await untilSeen();
     const stop = new AbortController();
     const hidden = leaveWhenHidden(stop);
-    // The node sends a keepalive every 10 s. Without this timeout, a dead connection would look like an idle pool.
+    // The node sends a keepalive every 2 s. Without this timeout, a dead connection would look like an idle pool.
     let watch;
-    const heard = () => { clearTimeout(watch); watch = setTimeout(() => stop.abort(), 25000); };
+    const heard = () => { clearTimeout(watch); watch = setTimeout(() => stop.abort(), 6000); };
     try {
       heard();
       const response = await fetch(urlOf('/live'), { signal: stop.signal, redirect: 'manual', headers: { Accept: 'text/event-stream' } });

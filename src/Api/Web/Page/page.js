@@ -1,29 +1,49 @@
-import { find, say } from './dom.js';
-import { followDomains } from './domains.js';
+import { arm, find, say } from './dom.js';
+import { disksElsewhere, followDomains, linkTo } from './domains.js';
 import { drawFreeSpace, drawLatency } from './graphs.js';
-import { drawGuestList, followStopped } from './guests.js';
+import { describeGuests } from './guests.js';
 import { drawHosts } from './hosts.js';
+import { createDisk } from './jobs.js';
 import { ask, follow, Refused } from './node.js';
-import { drawEvents, drawGuests, drawSpace, drawVerdict, showLost } from './parts.js';
-import { pool, take } from './pool.js';
+import { drawEvents, drawSpace, drawVerdict, showLost } from './parts.js';
+import { may, pool, take, whyNoSpm } from './pool.js';
+import { createTable, matches, remember, remembered, searched } from './table.js';
 import { drawTasks } from './tasks.js';
-import { show, takeVolumes } from './volumes.js';
+import { describeDisks } from './volumes.js';
 
-// Each drawing function, with the kinds of rows that make it redraw.
+// Each drawing function, with the kinds of rows that make it redraw. 'view' stands for all that is not in the node's rows.
 const parts = [
-  [drawVerdict, ['node', 'health', 'hosts', 'guests', 'space']],
-  [drawGuests, ['guests', 'disks', 'volumes']],
-  [() => followStopped(takeVolumes), ['guests']],
-  [drawGuestList, ['guests', 'disks', 'volumes']],
+  [drawVerdict, ['view', 'node', 'health', 'hosts', 'guests', 'space']],
+  [drawLists, ['view', 'you', 'node', 'hosts', 'guests', 'registered', 'volumes', 'disks', 'backups', 'tasks']],
   [drawSpace, ['space']],
   [drawFreeSpace, ['space', 'history']],
   [drawLatency, ['latency']],
-  [drawHosts, ['you', 'hosts', 'volumes']],
-  [drawTasks, ['tasks', 'you']],
-  [takeVolumes, ['you', 'volumes', 'guests', 'backups', 'tasks']],
-  [show, ['disks']],
+  [drawTasks, ['view', 'tasks', 'you']],
   [drawEvents, ['events']],
 ];
+
+const showGuests = createTable('guests', 'guest', 25), showDisks = createTable('volumes', 'disk', 50);
+
+function drawLists() {
+  const disks = describeDisks(), guests = describeGuests(disks, redraw);
+  showGuests(guests);
+  showDisks(disks.filter((disk) => !disk.guest));
+  drawHosts(guests);
+  find('new-disk').hidden = !may('operator');
+  arm(find('new-disk'), { run: () => createDisk(), why: whyNoSpm() });
+  const domains = new Set(disksElsewhere().filter((disk) => searched() && matches({ names: disk.name })).map((disk) => disk.domain));
+  const links = [...domains].flatMap((domain) => [' ', linkTo(domain, searched())]), found = find('found-elsewhere');
+  // A link that is replaced would lose the focus.
+  if (found.links_ !== (found.links_ = `${links}`)) found.replaceChildren(...(links.length ? ['also found in', ...links] : []));
+}
+
+function redraw() {
+  changed.add('view');
+  if (pool.node && find('login').hidden) requestAnimationFrame(draw);
+}
+
+find('search').value = remembered('search');
+find('search').addEventListener('input', () => { remember('search', find('search').value); redraw(); });
 
 const changed = new Set(Object.keys(pool));
 let before = { old: true };
@@ -35,14 +55,14 @@ function rows(message, fresh) {
 }
 
 function draw() {
-  if (!changed.size) return;
+  if (!changed.size || !pool.node || localStorage.getItem('logout')) return;
   find('login').hidden = true;
   find('view').hidden = false;
   say(find('node'), pool.node.name);
   say(find('pool'), `pool ${pool.node.domain.slice(0, 8)}`);
   say(find('who'), pool.you.who ? `${pool.you.who.replaceAll("'", '')}, ${pool.you.role}` : '');
   find('logout').hidden = !pool.you.token;
-  if (pool.you.gateway) followDomains(drawVerdict);
+  if (pool.you.gateway) followDomains(redraw);
   for (const [part, kinds] of parts) {
     try {
       if (kinds.some((kind) => changed.has(kind))) part();
@@ -58,6 +78,8 @@ let losing, heardAt;
 
 // Delay the warning, because a restarting node is back within seconds.
 function link(isLive) {
+  if (pool.isLive !== isLive) redraw();
+  pool.isLive = isLive;
   find('link').toggleAttribute('data-live', isLive);
   say(find('link'), isLive ? 'live' : 'no connection');
   if (isLive) {
@@ -86,16 +108,33 @@ function login(words, status) {
   if (!isOpen) find('token').focus();
 }
 
+// Only the node can delete the cookie. If it does not answer, the next visit completes the logout.
+async function logOut() {
+  localStorage.setItem('logout', 'wanted');
+  try {
+    await ask('DELETE', '/session');
+    localStorage.removeItem('logout');
+    location.reload();
+  } catch (refused) {
+    if (!(refused instanceof Refused)) throw refused;
+    login('This node does not answer, so this browser still has the token. It is removed as soon as the node is back.');
+    setTimeout(logOut, 3000);
+  }
+}
+
 function start() {
   follow({ rows, link, refused: login });
   // If this domain's node does not respond, the other domains must still be within reach.
-  setTimeout(() => { if (!pool.node && find('login').hidden) followDomains(() => pool.node && drawVerdict()); }, 2000);
+  setTimeout(() => { if (!pool.node && find('login').hidden) followDomains(redraw); }, 2000);
 }
 
 find('token-form').addEventListener('submit', async (event) => {
   event.preventDefault();
+  const token = find('token').value.trim();
   try {
-    await ask('POST', '/session', undefined, { Authorization: `Bearer ${find('token').value.trim()}` });
+    // A browser sends no other characters in a header.
+    if (!/^[!-~]+$/.test(token)) throw new Refused(400, 'That is not a token. A token begins with spm1, and has only plain characters.');
+    await ask('POST', '/session', undefined, { Authorization: `Bearer ${token}` });
     find('token').value = '';
     start();
   } catch (refused) {
@@ -105,9 +144,7 @@ find('token-form').addEventListener('submit', async (event) => {
   }
 });
 
-find('logout').addEventListener('click', async () => {
-  await ask('DELETE', '/session');
-  location.reload();
-});
+find('logout').addEventListener('click', logOut);
 
-start();
+if (localStorage.getItem('logout')) logOut();
+else start();

@@ -2,7 +2,7 @@
 import { bar, find, list, make, say } from './dom.js';
 import { otherDomains } from './domains.js';
 import { many, size, span, time } from './format.js';
-import { fillsUp, leader, mayFill, pool, standing } from './pool.js';
+import { fillsUp, leader, mayFill, pool } from './pool.js';
 
 // Each severity's label and color, the worst first.
 const severities = { critical: ['Urgent', 'bad'], warning: ['Warning', 'care'], unknown: ['Unknown', 'care'], note: ['Note', 'note'] };
@@ -59,27 +59,6 @@ export function showLost(since) {
     link.href = there.href;
     return make('li', '', link);
   }));
-}
-
-export function drawGuests() {
-  const all = [...pool.guests].map(([id, guest]) => ({ id, ...guest, stands: standing(guest) }));
-  const some = all.filter((guest) => guest.stands).sort((a, b) => (a.stands.level !== b.stands.level ? (a.stands.level === 'bad' ? -1 : 1) : a.name.localeCompare(b.name)));
-  const run = all.length - some.length;
-  find('guests-part').hidden = !some.length;
-  say(find('guests-title'), some.every((guest) => !guest.stands.runs) ? 'Guests not running' : 'Guests that need attention');
-  say(find('guests-note'), run ? `${many(run, 'other')} running` : '');
-  list(find('guests').tBodies[0], some, (guest) => guest.id, () => {
-    const row = make('tr', '', make('th'), make('td'), make('td', 'wide'), make('td'));
-    row.firstChild.scope = 'row';
-    return row;
-  }, (row, guest) => {
-    const [name, state, host, why] = row.cells;
-    say(name, guest.name);
-    say(state, guest.stands.state);
-    state.className = guest.stands.level;
-    say(host, guest.host);
-    say(why, guest.stands.why);
-  });
 }
 
 function whenFull(space) {

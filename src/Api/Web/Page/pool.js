@@ -2,11 +2,11 @@
 
 const roles = ['none', 'metrics', 'viewer', 'mover', 'operator', 'member', 'admin'];
 // These kinds of rows may arrive after the others, because reading them takes longer.
-const late = ['volumes', 'events'];
+const late = ['volumes', 'registered', 'events'];
 
 export const pool = {
-  you: {}, node: null, health: null, space: null, history: [], latency: null, events: [], tasks: [],
-  hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), backups: new Map(),
+  isLive: false, you: {}, node: null, health: null, space: null, history: [], latency: null, events: [], tasks: [],
+  hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), backups: new Map(), registered: new Map(),
 };
 
 export const may = (role) => roles.indexOf(pool.you.role) >= roles.indexOf(role);
@@ -29,18 +29,28 @@ export function take(rows, before) {
   return kinds;
 }
 
-export const volumeName = (uuid) => pool.volumes.get(uuid)?.alias ?? uuid?.slice(0, 8) ?? '';
+export const volumeName = (uuid) => pool.volumes.get(uuid)?.alias ?? 'a disk';
 
 export const leader = () => [...pool.hosts.values()].find((host) => host.role === 'spm' && host.state === 'live' && !host.silence);
 
+export const isRunning = (task) => task.state === 'running' || task.state === 'cancelling';
+
+// Why no change can work now.
+export function whyOffline() {
+  return !pool.isLive && 'This node does not answer.';
+}
+
+// Why no change of a disk can work now.
+export const whyNoSpm = () => whyOffline() || (!isLocal() && !leader() && 'The pool has no SPM at the moment.');
+
 // Returns the problem of a guest that is not running or cannot get space, with its severity; null for a healthy guest.
 export function standing(guest) {
+  if (guest.state === 'unknown') return { level: 'bad', state: 'unknown', why: 'its host does not answer' };
   // Also count held writes: a disk leaves the 'refused' state while the extend is retried, but its writes keep waiting.
   const waits = guest.disks.filter((disk) => disk.state === 'refused' || disk.state === 'paused' || pool.disks.get(disk.volume)?.held);
   const why = [guest.why, ...guest.disks.filter((disk) => disk.why).map((disk) => `${volumeName(disk.volume)}: ${disk.why}`)].filter(Boolean).join('. ');
   if (guest.storageError || guest.disks.some((disk) => disk.state === 'failed')) return { level: 'bad', state: 'storage error', why };
-  if (waits.length) return { level: 'bad', runs: guest.state === 'running',
-    state: guest.state === 'running' ? 'cannot get space' : 'waiting for space', why };
+  if (waits.length) return { level: 'bad', state: guest.state === 'running' ? 'cannot get space' : 'waiting for space', why };
   return guest.state === 'running' ? null : { level: 'note', state: guest.state, why };
 }
 

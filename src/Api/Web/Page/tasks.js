@@ -1,15 +1,13 @@
 // The tasks of all hosts. Running ones are always shown; finished ones fold away.
 import { confirm } from './ask.js';
 import { bar, buttons, find, list, make, say } from './dom.js';
-import { count, span, time } from './format.js';
+import { count, percent, span, time } from './format.js';
 import { ask } from './node.js';
-import { may, pool } from './pool.js';
-
-const runs = (task) => task.state === 'running' || task.state === 'cancelling';
-const percent = (task) => `${Math.floor(task.progress * 100)} %`;
+import { isRunning, may, pool, whyOffline } from './pool.js';
+import { plain } from './words.js';
 
 export function drawTasks() {
-  const running = pool.tasks.filter(runs), finished = pool.tasks.filter((task) => !runs(task));
+  const running = pool.tasks.filter(isRunning), finished = pool.tasks.filter((task) => !isRunning(task));
   const failed = finished.filter((task) => task.state === 'failed').length;
   say(find('tasks-note'), `${running.length ? count(running.length) : 'none'} running`);
   find('tasks').hidden = !running.length;
@@ -29,7 +27,7 @@ function create() {
 }
 
 function stateOf(task) {
-  if (task.state === 'running') return percent(task);
+  if (task.state === 'running') return percent(task.progress);
   if (!task.started || !task.ended) return task.state;
   return `${task.state} after ${span((new Date(task.ended) - new Date(task.started)) / 1000)}`;
 }
@@ -40,18 +38,19 @@ function draw({ cells: [name, started, state, acts] }, task) {
   say(name.lastChild, task.subject);
   say(started, task.started ? time(task.started) : '');
   say(words, stateOf(task));
-  track.hidden = !runs(task);
+  track.hidden = !isRunning(task);
   bar(track.firstChild, task.progress);
-  say(remark, task.error ?? task.waits ?? '');
+  say(remark, task.error ? plain(task.error) : task.waits ?? '');
   remark.className = task.error ? 'bad' : '';
   const mayCancel = may('operator') && task.canCancel && task.state === 'running';
-  buttons(acts, mayCancel ? [['Cancel', () => askCancel(task)]] : [], (word) => `${word}: ${task.kind} ${task.subject}`);
+  const cancel = { label: 'Cancel', run: () => askCancel(task), why: whyOffline() };
+  buttons(acts, mayCancel ? [cancel] : [], (word) => `${word}: ${task.kind} ${task.subject}`);
 }
 
 function askCancel(task) {
   confirm({
     title: `Cancel: ${task.kind} ${task.subject}?`,
-    text: `${percent(task)} complete. The disk keeps its data, and the task has to be started again. `
+    text: `${percent(task.progress)} complete. The disk keeps its data, and the task has to be started again. `
       + 'A snapshot whose deletion is cancelled may no longer be usable.',
     yes: 'Cancel the task',
     call: () => ask('DELETE', `/disk-tasks/${encodeURIComponent(task.id)}`),

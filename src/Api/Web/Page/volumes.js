@@ -1,148 +1,82 @@
-// The table of disks, each with its snapshots below it.
-import { buttons, find, list, make, say } from './dom.js';
-import { searchOtherDomains } from './domains.js';
-import { count, date, many, size } from './format.js';
-import { stopped } from './guests.js';
-import { allocated, createDisk } from './jobs.js';
-import { buttonsOf, titleOf } from './menu.js';
-import { may, pool } from './pool.js';
+// The rows of this domain's disks and their snapshots, with the actions that they offer.
+import { otherDomains } from './domains.js';
+import { date, many, percent } from './format.js';
+import * as jobs from './jobs.js';
+import { action } from './menu.js';
+import { isLocal, isRunning, may, pool, whyNoSpm } from './pool.js';
 
-const perPage = 50;
-// As in the alert SpmBackupOld.
-const backupOverdueMs = 36 * 3600 * 1000;
-const collator = new Intl.Collator('en', { numeric: true });
-let sort = { by: 'state', down: false }, page = 0, all = [], found = [], searchTimer;
-
-find('new-disk').addEventListener('click', () => createDisk());
-find('search').value = new URLSearchParams(location.search).get('search') ?? '';
-find('search').addEventListener('input', () => { page = 0; choose(); searchElsewhere(); });
-find('back').addEventListener('click', () => turn(-1));
-find('next').addEventListener('click', () => turn(1));
-for (const button of find('volumes').tHead.querySelectorAll('button')) {
-  button.addEventListener('click', () => {
-    const by = button.dataset.sort;
-    // Sizes are sorted largest first by default.
-    sort = { by, down: sort.by === by ? !sort.down : !['name', 'guest', 'state'].includes(by) };
-    page = 0;
-    choose();
+// Returns a row for each disk and template. The rows of guests set `guest` and `isWatched`.
+export function describeDisks() {
+  const tasks = pool.tasks.filter(isRunning);
+  return [...pool.volumes].map(([uuid, volume]) => {
+    const disk = { uuid, id: uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8) };
+    const uuids = [uuid, disk.id, ...disk.snapshots.map((snapshot) => snapshot.uuid)];
+    disk.task = tasks.find((task) => uuids.includes(task.volume) || task.subject.split('@')[0] === volume.alias);
+    if (disk.task && volume.state === 'initializing') Object.assign(disk, { name: disk.task.subject, problems: null });
+    disk.allocated = pool.disks.get(uuid)?.allocated ?? volume.allocated;
+    return Object.assign(disk, stateOf(disk), {
+      key: disk.id, title: disk.name, uuids, isReady: !volume.state, tags: [disk.protected && 'protected'], host: disk.on.join(', '),
+      backup: pool.backups.get(`${volume.image}/${volume.alias ?? ''}`),
+      used: disk.snapshots.reduce((sum, snapshot) => sum + snapshot.allocated, disk.allocated),
+      names: [disk.name, ...disk.on, ...disk.snapshots.map((snapshot) => snapshot.name)].join('\n'),
+      beneath: () => disk.snapshots.map((snapshot) => snapshotRow(disk, snapshot)),
+      actions: () => actionsOf(disk),
+    });
   });
 }
 
-const searchWords = () => find('search').value.toLowerCase().split(/\s+/).filter(Boolean);
+export const progressOf = (task) => (task ? `${task.kind}, ${percent(task.progress)}` : '');
 
-// The other domains are read only once the user has stopped typing.
-function searchElsewhere() {
-  const typed = find('search').value;
-  clearTimeout(searchTimer);
-  find('found-elsewhere').replaceChildren();
-  if (!searchWords().length) return;
-  searchTimer = setTimeout(() => searchOtherDomains(searchWords(), (links) => {
-    if (links.length && typed === find('search').value) find('found-elsewhere').replaceChildren('also found in', ...links);
-  }), 500);
+function stateOf(disk) {
+  const held = pool.disks.get(disk.uuid)?.held, more = progressOf(disk.task);
+  if (disk.problems) return { rank: 0, state: disk.state ?? 'damaged', more: disk.problems.join('. '), level: 'bad' };
+  if (held) return { rank: 1, state: `${many(held, 'write')} waiting for space`, level: 'bad' };
+  if (disk.state) return { rank: 2, state: disk.task && disk.state === 'initializing' ? 'being created' : disk.state, more, level: 'care' };
+  if (disk.role === 'template') return { rank: 5, state: 'template' };
+  return disk.on.length ? { rank: 3, state: 'in use', more } : { rank: 4, state: 'not in use', more };
 }
 
-function turn(pages) {
-  page += pages;
-  show();
-  find('volumes-title').scrollIntoView({ block: 'start' });
+function snapshotRow(disk, snapshot) {
+  const row = { ...snapshot, disk };
+  return {
+    key: snapshot.name, name: snapshot.name, title: `${disk.name}@${snapshot.name}`, state: 'snapshot',
+    more: snapshot.taken ? date(snapshot.taken * 1000) : '', size: snapshot.size, used: snapshot.allocated,
+    actions: () => (!may('operator') || disk.role ? [] : [
+      action('Revert', () => jobs.revert(row), 'Return the disk to this state', whyBusy(disk), whyProtected(disk), whyInUse(disk)),
+      action('Delete', () => jobs.deleteSnapshot(row), 'Remove the snapshot, and keep the disk as it is', whyBusy(disk)),
+      action('Clone', () => jobs.clone(row), 'Copy this state to a new disk', whyBusy(disk)),
+    ]),
+  };
 }
 
-// Rebuilds the whole table from the current volume list.
-export function takeVolumes() {
-  find('new-disk').hidden = !may('operator');
-  const guests = new Map([...pool.guests.values()].flatMap((guest) => guest.disks.map((disk) => [disk.volume, guest.name])));
-  const owners = new Map(stopped.flatMap((guest) => guest.disks.map((id) => [id, guest.name])));
-  all = [...pool.volumes].map(([uuid, volume]) => {
-    const guest = guests.get(uuid) ?? owners.get(volume.id) ?? '';
-    const one = { uuid, id: uuid, on: [], snapshots: [], ...volume, name: volume.alias ?? uuid.slice(0, 8), guest };
-    const task = volume.state === 'initializing' && pool.tasks.find((other) => other.volume === uuid && other.state === 'running');
-    if (task) Object.assign(one, { name: task.subject, state: 'being created', problems: null });
-    one.backup = pool.backups.get(`${volume.image}/${volume.alias ?? ''}`);
-    one.words = [one.name, uuid, one.guest, ...one.on, stateOf(one).text, ...one.snapshots.map((snapshot) => snapshot.name)]
-      .join('\n').toLowerCase();
-    return one;
-  });
-  choose();
+export const whyBusy = (disk) => whyNoSpm() || (disk.task && `A task is running on ${disk.name}: ${progressOf(disk.task)}.`)
+  || (!disk.isReady && `${disk.name} is ${disk.state}.`);
+
+export const whyProtected = (disk) => disk.protected && `${disk.name} is protected.`;
+
+function whyInUse(disk) {
+  if (!disk.on.length) return false;
+  return disk.guest ? `Guest ${disk.guest} is using it on ${disk.host}. Stop that guest first.` : `It is in use on ${disk.host}.`;
 }
 
-function choose() {
-  const words = searchWords();
-  found = words.length ? all.filter((volume) => words.every((word) => volume.words.includes(word))) : all.slice();
-  const value = {
-    name: () => 0, state: (volume) => stateOf(volume).rank, guest: (volume) => (volume.guest ? 0 : 1),
-    used, size: (volume) => volume.size,
-  }[sort.by];
-  const way = sort.down ? -1 : 1;
-  const keys = new Map(found.map((volume) => [volume, value(volume)]));
-  found.sort((a, b) => way * (keys.get(a) - keys.get(b) || (sort.by === 'guest' && collator.compare(a.guest, b.guest))
-    || (sort.by === 'name' ? 1 : way) * collator.compare(a.name, b.name)));
-  for (const button of find('volumes').tHead.querySelectorAll('button')) {
-    if (button.dataset.sort === sort.by) button.parentNode.setAttribute('aria-sort', sort.down ? 'descending' : 'ascending');
-    else button.parentNode.removeAttribute('aria-sort');
-  }
-  say(find('volumes-note'), words.length ? `${count(found.length)} of ${many(all.length, 'disk')}` : many(all.length, 'disk'));
-  show();
-}
-
-// Redraws only the current page. Also called when an active disk has grown.
-export function show() {
-  const pages = Math.max(1, Math.ceil(found.length / perPage));
-  page = Math.min(Math.max(page, 0), pages - 1);
-  const first = page * perPage, shown = found.slice(first, first + perPage);
-  const rows = shown.flatMap((disk) => [disk, ...disk.snapshots.map((snapshot) => ({ ...snapshot, disk }))]);
-  list(find('volumes').tBodies[0], rows, (row) => `${row.disk?.uuid}/${row.uuid}`, create, draw);
-  find('pages').hidden = pages === 1;
-  say(find('range'), `${count(first + 1)} to ${count(first + shown.length)} of ${count(found.length)}`);
-  find('back').disabled = page === 0;
-  find('next').disabled = page === pages - 1;
-}
-
-const used = (volume) => (volume.snapshots ?? []).reduce((sum, snapshot) => sum + snapshot.allocated, allocated(volume));
-
-function stateOf(volume) {
-  if (volume.disk) return { text: 'snapshot', more: volume.taken ? date(volume.taken * 1000) : '' };
-  const held = pool.disks.get(volume.uuid)?.held;
-  if (volume.problems) return { rank: 0, text: volume.state ?? 'damaged', more: volume.problems.join('. '), level: 'bad' };
-  if (held) return { rank: 1, text: `${many(held, 'write')} waiting for space`, more: place(volume), level: 'bad' };
-  if (volume.state) return { rank: 2, text: volume.state, more: place(volume), level: 'care' };
-  if (volume.role === 'template') return { rank: 5, text: 'template', more: '' };
-  if (volume.on.length) return { rank: 3, text: 'in use', more: place(volume) };
-  return { rank: 4, text: volume.guest ? 'guest stopped' : 'not in use', more: '' };
-}
-
-const place = (volume) => (volume.on.length ? `on ${volume.on.join(', ')}` : '');
-
-function create() {
-  const row = make('tr', '', make('th', '', make('span'), make('span', 'tag')), make('td', 'wide'),
-    make('td', '', make('span'), make('span', 'beside')), make('td', 'wide'), make('td', 'number wide'),
-    make('td', 'number'), make('td', 'acts'));
-  row.firstChild.scope = 'row';
-  return row;
-}
-
-function draw(row, volume) {
-  const [name, guest, state, backup, whole, has, acts] = row.cells;
-  const says = stateOf(volume), bytes = used(volume), written = pool.disks.get(volume.uuid)?.written;
-  row.className = volume.disk ? 'snapshot' : '';
-  say(name.firstChild, volume.name);
-  say(name.lastChild, volume.protected ? 'protected' : '');
-  name.title = volume.uuid;
-  state.className = says.level ?? '';
-  say(state.firstChild, says.text);
-  say(state.lastChild, says.more);
-  say(guest, volume.guest ?? '');
-  drawBackup(backup, volume);
-  has.title = written === undefined ? '' : `Highest write at ${size(written)}`;
-  if (row.bytes_ !== undefined && bytes > row.bytes_) { has.classList.remove('grew'); void has.offsetWidth; has.classList.add('grew'); }
-  row.bytes_ = bytes;
-  say(has, size(bytes));
-  say(whole, size(volume.size));
-  buttons(acts, buttonsOf(volume), (word) => `${word} ${titleOf(volume)}`);
-}
-
-function drawBackup(cell, { backup, disk, role }) {
-  cell.className = 'wide';
-  if (!backup) return say(cell, disk || role ? '' : '–');
-  say(cell, backup.neverSucceeded ? 'none yet' : date(backup.since));
-  if (Date.now() - new Date(backup.since) > backupOverdueMs) cell.classList.add('care');
+function actionsOf(disk) {
+  if (!may('operator') || (disk.role && disk.role !== 'template')) return [];
+  const busy = whyBusy(disk);
+  if (disk.role) return [action('New disk', () => jobs.createDisk(disk), 'Create a disk from this template', busy)];
+  // Only the node of a guest can change a disk that is in use.
+  const unwatched = !isLocal() && !disk.isWatched && whyInUse(disk);
+  const isThin = disk.format === 'cow', mayExtend = disk.on.length && pool.node.kind === 'block' && disk.allocated < disk.maximum;
+  return [
+    !isLocal() && action('Snapshot', () => jobs.takeSnapshot(disk), 'Keep the current content', busy, unwatched),
+    action('Resize', () => jobs.resize(disk), 'Increase the size that the guest sees', busy, unwatched,
+      !isThin && !isLocal() && whyInUse(disk)),
+    mayExtend && action('Extend', () => jobs.extend(disk), 'Allocate space in advance', whyNoSpm()),
+    action('Clone', () => jobs.clone(disk), 'Copy it to a new disk', busy, unwatched),
+    action('Rename', () => jobs.rename(disk), 'Change its name', busy),
+    action(disk.protected ? 'Unprotect' : 'Protect', () => jobs.protect(disk),
+      `${disk.protected ? 'Allow' : 'Prevent'} deleting and reverting it`, busy),
+    !isLocal() && isThin && action('Compact', () => jobs.compact(disk), 'Return unused space to the pool', busy, unwatched),
+    may('admin') && otherDomains.length && action('Move', () => jobs.move(disk), 'Move it to another domain', busy, unwatched),
+    action('Delete', () => jobs.deleteDisk(disk), 'Remove it with its snapshots', busy, whyProtected(disk), whyInUse(disk)),
+  ];
 }
