@@ -9,7 +9,9 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitio
 {
     static readonly DefinitionReply registered = new("legacy", Guid.AllBitsSet, "v", DefinitionReply.Stopped, "a", "1-0", ["i"]);
 
-    public Task<IReadOnlyList<DefinitionReply>> ListAsync() => Task.FromResult<IReadOnlyList<DefinitionReply>>([registered]);
+    public IReadOnlyList<DefinitionReply> Records { get; init; } = [registered];
+
+    public Task<IReadOnlyList<DefinitionReply>> ListAsync() => Task.FromResult(Records);
 
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) => Task.FromResult(registered);
 

@@ -52,7 +52,7 @@ sealed class ScriptedNode : INodeService
 
     public ILibvirtGuests Libvirt { get; } = new ScriptedAttachments();
 
-    public IGuestDefinitions Definitions { get; } = new ScriptedAttachments();
+    public IGuestDefinitions Definitions { get; set; } = new ScriptedAttachments();
 
     public IGuestCommands GuestControl { get; } = new ScriptedAttachments();
 

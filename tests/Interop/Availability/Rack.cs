@@ -9,6 +9,8 @@ sealed class Rack : IAsyncDisposable
 {
     public const string ShortTimeouts = "--io-timeout 3 --watchdog-timeout 0";
 
+    const string Script = "tests/Interop/Availability/rack.sh";
+
     readonly Process power;
 
     Rack() => (A, B, power) = (new(this, "hosta"), new(this, "hostb"), Start("serve"));
@@ -131,7 +133,7 @@ sealed class Rack : IAsyncDisposable
         await DoAsync("remove");
     }
 
-    Process Start(params string[] words) => Process.Start(new ProcessStartInfo(Clone.At("tests/Interop/Availability/rack.sh"), words)
+    public Process Start(params string[] words) => Process.Start(new ProcessStartInfo(Clone.At(Script), words)
     {
         RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
         Environment = { ["RACK"] = Folder, ["SPM"] = CliSpm.Program },

@@ -14,6 +14,17 @@ on() { nsenter -t "$(cat "$RACK/$1/pid")" -n -m -u -p -i "${clean[@]}" bash -ec 
 cable() { nsenter -t "$(cat "$RACK/switch.pid")" -n ip link set "$1" "$2"; }
 power() { (flock 9; echo "$2" >"$RACK/$1/new"; mv "$RACK/$1/new" "$RACK/$1/ask"; await test ! -e "$RACK/$1/ask") 9>"$RACK/$1/lock"; }
 
+# Connects the standard input and output to a host's API, from a further address in the rack's network.
+relay() { exec nsenter -t "$(cat "$RACK/switch.pid")" -n "$self" connect "$1"; }
+connect() {
+    ip address replace 192.0.2.200/24 dev br0
+    exec 3<>"/dev/tcp/192.0.2.$(number "$1")/7400"
+    cat <&0 >&3 &
+    cat <&3 &
+    wait -n || true
+    jobs -p | xargs kill
+}
+
 apply_power() {
     local own=$RACK/$1 pid
     if [[ $2 == off && -e $own/pid ]]; then

@@ -23,7 +23,7 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         Assert.Matches(@"^added template 'cloud' .*: 1 MiB, using .*\nvolume +\S+\n", added);
         await pool.SpmAsync("disk snapshot web monday");
         var user = new PageUser(await chromium.OpenAsync(pool.Host.Url));
-        await Expect(user.Page.Locator("tr.snapshot")).ToContainTextAsync(new Regex(@"mondaysnapshot.*\d\d:\d\d"));
+        await Expect(user.Page.Locator("#volumes tr.depth1")).ToContainTextAsync(new Regex(@"mondaysnapshot.*\d\d:\d\d"));
 
         await user.ClickAsync("New disk cloud");
         await user.ConfirmAsync("Created app", "app");
@@ -37,13 +37,12 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         await user.ConfirmAsync("Protected web");
         await user.ChooseAsync("db", "Compact");
         await user.ConfirmAsync("Compacted db");
-        // The page still shows the volume that the snapshot has replaced.
         await user.ClickAsync("Snapshot db");
         await user.ConfirmAsync("Took a snapshot", "first");
         await user.ClickAsync("Resize db");
-        await user.ConfirmAsync("Resized db", "1");
+        await user.ConfirmSizeAsync("Resized db", "1G", "1 GiB");
         await user.ChooseAsync("db", "Rename");
-        await user.ConfirmAsync("is in use", "web");
+        await user.ConfirmAsync("A disk named web exists already", "web");
         await user.ChooseAsync("db", "Rename");
         await user.ConfirmAsync("Renamed db to sql", "sql");
         Assert.Equal(
@@ -65,7 +64,7 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         await pool.Guest.StartAsync(pool.Host);
         await pool.Guest.FillAsync();
         var user = new PageUser(await chromium.OpenAsync(pool.Nodes[0].Url));
-        await Expect(user.Page.Locator("#guest-list tbody tr")).ToHaveTextAsync($"vmrunninghost{pool.Host.HostId}db");
+        await Expect(user.Page.Locator("#guests tbody tr").First).ToContainTextAsync($"vmnot registeredrunninghost{pool.Host.HostId}");
         Assert.Matches("vm +running +db ", await pool.SpmAsync($"guest list --on {pool.Host.HostId}"));
         await user.ChooseAsync("db", "Unprotect");
         await user.ConfirmAsync("Unprotected db");
@@ -73,18 +72,18 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         await user.ConfirmAsync("Cloned db");
 
         var task = await pool.BeginSlowlyAsync(new GuestWork.Merge("monday", false, 65536));
-        Assert.Matches($@"{task.Task} +merge +db +running, \d+ ?% +\d{{4}}-", await pool.SpmAsync("task list"));
-        await user.ClickAsync("Cancel: merge db");
+        Assert.Matches($@"{task.Task} +merge +db@monday +running, \d+ ?% +\d{{4}}-", await pool.SpmAsync("task list"));
+        await user.ClickAsync("Cancel: merge db@monday");
         await user.ConfirmAsync("The task is cancel");
         Assert.Equal("cancelled", (await pool.UntilAsync(task)).State);
 
         await user.ClickAsync("Resize db");
-        await user.ConfirmAsync("Resized db", "4");
-        await user.ClickAsync("Extend db");
-        await user.ConfirmAsync("db has 1 GiB", "1");
+        await user.ConfirmSizeAsync("Resized db", "4G", "4 GiB");
+        await user.ChooseAsync("db", "Extend");
+        await user.ConfirmSizeAsync("db has 1 GiB", "1G", "1 GiB");
         await user.ClickAsync("Delete db@monday");
         await user.ConfirmAsync("Deleted snapshot");
-        await user.ClickAsync("Delete db-copy");
+        await user.ChooseAsync("db-copy", "Delete");
         await user.ConfirmAsync("Deleted db-copy", "db-copy");
         await pool.VerifyAsync();
     }
@@ -113,7 +112,7 @@ public sealed class PageActionsTests(Chromium chromium) : IClassFixture<Chromium
         await UseHostButtonsAsync(user, spm, own);
     }
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task A_disk_moves_to_another_domain_and_cannot_take_a_name_that_is_used_there()
     {
         await using var first = await NodeCluster.InDirectoryAsync(ioTimeout: 2);

@@ -33,6 +33,8 @@ public sealed class RouteRoleTests
         Viewer GET /v1/tasks/{task}
         Viewer GET /v1/events
         Viewer GET /v1/live
+        Operator GET /v1/live/fresh
+        Viewer GET /v1/live/size
         Viewer POST /v1/session
         Viewer GET /v1/volumes/{volume}/snapshots
         Viewer GET /v1/guest-tasks

@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
 using OvirtSpm.Health;
@@ -22,6 +24,7 @@ sealed class PagePool : IOtherHosts
         Node = new ScriptedNode
         {
             Says = () => StatusOf(Hosts[0]), Watched = () => Hosts[0].Guests, Volumes = () => [.. Volumes], Events = () => Events, Tasks = Tasks,
+            Definitions = new ScriptedAttachments { Records = Records },
         };
         Node.Extend = request => new(request.Volume, request.SizeBytes, 1L << 40, 5, 17, []);
         Refresh();
@@ -32,6 +35,8 @@ sealed class PagePool : IOtherHosts
     public List<PageHost> Hosts { get; }
 
     public List<VolumeReply> Volumes { get; }
+
+    public List<DefinitionReply> Records { get; } = [];
 
     public List<PoolEvent> Events { get; } =
     [
@@ -64,6 +69,8 @@ sealed class PagePool : IOtherHosts
 
     public async Task<StatusReply> StatusAsync(string url) => (await AskAsync(url)).Status;
 
+    public Task<HostLoadReply> LoadAsync(string url) => Task.FromResult(new HostLoadReply(2, 4 * GiB, 28 * GiB, 0, HasLibvirt: true));
+
     public Task<HostReport> AskAsync(string url)
     {
         Interlocked.Increment(ref othersAsked);
@@ -77,6 +84,20 @@ sealed class PagePool : IOtherHosts
         name, $"/run/{name}.qmp", state,
         [new(volume.Volume, disk, volume.AllocatedBytes, volume.AllocatedBytes * 7 / 10, null, 3, 41, null, [8, 12, 41])],
         why, isError, "auto_resume");
+
+    /// <summary>Registers a guest of 2 GiB that has one disk, and its name.</summary>
+    public void Register(int disk, string state) => Records.Add(
+        new(Volumes[disk].Alias!, Guid.NewGuid(), "v", state, Hosts[disk % Hosts.Count].Name, "1-0", [Volumes[disk].Volume])
+        {
+            MemoryBytes = 2 * GiB,
+        });
+
+    /// <summary>Serves the page to somebody who needs no token.</summary>
+    public Task<ServedNode> ServeAsync(Role role = Role.Admin)
+    {
+        Refresh();
+        return ServedNode.StartAsync(Node, new(new Known(role), others: this));
+    }
 
     /// <summary>Puts a snapshot of 1 GiB directly below a disk.</summary>
     public void Snapshot(string disk, string name)
@@ -149,4 +170,9 @@ sealed record PageHost(int Id, string Name)
     public List<TaskReply> Tasks { get; } = [];
 
     public List<BackupAgeReply> Backups { get; } = [];
+}
+
+sealed class Known(Role role) : ICallers
+{
+    public ValueTask<Caller?> FindAsync(Socket connection) => new(new Caller(role, "somebody"));
 }

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using Microsoft.Playwright;
 using OvirtSpm.Api.Http;
@@ -22,25 +21,22 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Hosts[2].Warnings.Add(new("bad", "guest 'web-1' is paused") { Code = ProblemCode.GuestPaused, Guest = "web-1" });
         pool.Hosts[1].Warnings.Add(new("care", "mpatha: 2 of 4 paths failed (sdb, sdc)") { Code = ProblemCode.PathFailed });
         pool.Hosts[1].Warnings.Add(new("note", "no watchdog: a write may land late"));
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.GetByRole(AriaRole.Heading).First)
             .ToHaveTextAsync("Guest 'web-1' is paused, and a path to the storage has failed");
         await Expect(page.Locator("#warnings li").Nth(1))
             .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostbpath-failed");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteon 'hostb': no watchdog");
-        await Expect(page.Locator("#guests tbody tr")).ToHaveTextAsync("web-1storage errorhostca write failed");
-        await Expect(page.Locator("#guest-list tbody tr").Nth(1)).ToHaveTextAsync("buildrunninghostbbuild");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Show all 7 guests" }).ClickAsync();
-        await Expect(page.Locator("#guest-list tbody tr").Last).ToHaveTextAsync("legacystoppedlast on a");
+        await Expect(page.Locator("#guests tbody tr").First).ToContainTextAsync("web-1not registeredstorage errora write failedhostc");
     }
 
     [Fact]
     public async Task A_volume_grows_while_one_looks_and_nothing_else_moves()
     {
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        var row = page.Locator("#volumes tbody tr").Filter(new() { Has = page.GetByRole(AriaRole.Rowheader, new() { Name = "db", Exact = true }) });
+        var row = new PageUser(page).Row("db");
         await Expect(row).ToContainTextAsync("1.25 GiB");
         await row.GetByRole(AriaRole.Button).First.FocusAsync();
         pool.Grow("db", 1L << 30);
@@ -52,7 +48,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     [Fact]
     public async Task A_node_that_ends_is_told_and_the_other_hosts_are_named()
     {
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("All is well");
         await served.DisposeAsync();
@@ -65,12 +61,12 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         pool.Space = pool.Space with { SecondsToFull = 31 * 3600 };
         pool.Volumes[8] = pool.Volumes[8] with { Protected = true };
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url, new() { Width = 1000, Height = 900 });
         await Expect(page.Locator("#warnings li")).ToContainTextAsync("the pool will be full in 31 hours");
-        await Expect(page.Locator("#hosts td.wide").First).ToHaveTextAsync("1.4.0+ccccccc");
+        await Expect(page.Locator("#hosts td.version").First).ToHaveTextAsync("1.4.0+ccccccc");
         Assert.Equal(1000, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
-        await Expect(page.Locator("#volumes tr", new() { HasText = "protected" }).Locator("button"))
+        await Expect(page.Locator("#volumes tr", new() { HasText = "protected" }).Locator(".acts button"))
             .ToHaveTextAsync(["Snapshot", "Resize", "More"]);
     }
 
@@ -78,27 +74,27 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     public async Task A_refused_action_shows_the_nodes_own_words()
     {
         pool.Node.Extend = _ => throw Refusal.NoSpace("the pool is full: 0 B are free. Delete volumes or add a device.");
-        await using var served = await ServeAsync(Role.Operator);
-        var page = await chromium.OpenAsync(served.Url);
-        await page.GetByRole(AriaRole.Button, new() { Name = "Extend db" }).ClickAsync();
-        await page.GetByRole(AriaRole.Spinbutton).FillAsync("3");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Extend", Exact = true }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("the pool is full: 0 B are free. Delete volumes or add a device.");
+        await using var served = await pool.ServeAsync(Role.Operator);
+        var user = new PageUser(await chromium.OpenAsync(served.Url));
+        await user.ClickAsync("db");
+        await user.ChooseAsync("db", "Extend");
+        await user.ConfirmSizeAsync("The pool is full: 0 B are free. Delete volumes or add a device.", "3G", "3 GiB will be allocated.");
         Assert.Equal(3L << 30, pool.Node.Extends.Single().SizeBytes);
         // What only an admin may do is not offered.
-        Assert.Equal(0, await page.GetByRole(AriaRole.Button, new() { Name = "Make SPM" }).CountAsync());
+        Assert.Equal(0, await user.Page.GetByRole(AriaRole.Button, new() { Name = "Make SPM" }).CountAsync());
     }
 
     [Fact]
     public async Task The_keyboard_alone_hands_the_role_over()
     {
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
         var button = page.GetByRole(AriaRole.Button, new() { Name = "Make SPM: hostb" });
         await Expect(button).ToBeVisibleAsync();
-        for (var steps = 0; steps < 10 && !await button.EvaluateAsync<bool>("it => it === document.activeElement"); steps++)
+        // The search field, the link to the guests, and that to the hosts. Then the two buttons of the first host.
+        foreach (var key in "Tab Tab Tab Enter Tab Tab Tab".Split(' '))
         {
-            await page.Keyboard.PressAsync("Tab");
+            await page.Keyboard.PressAsync(key);
         }
         await Expect(button).ToBeFocusedAsync();
         await page.Keyboard.PressAsync("Enter");
@@ -114,17 +110,22 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await using var people = await TestPeople.StartAsync();
         (people.Node.Known, people.Node.Says, people.Node.Volumes) = (pool.Node.Known, pool.Node.Says, pool.Node.Volumes);
         var page = await chromium.OpenAsync(people.Https);
-        await page.GetByLabel("Token").FillAsync("spm1.wrong");
-        await page.Keyboard.PressAsync("Enter");
+        var user = new PageUser(page);
+        await user.LogInAsync("spm1.wrong");
         await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("this token is not valid");
-        await page.GetByLabel("Token").FillAsync(await people.GiveAsync("Ann", "viewer"));
-        await page.Keyboard.PressAsync("Enter");
+        await user.LogInAsync("5 €");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("That is not a token.");
+        await user.LogInAsync(await people.GiveAsync("Ann", "viewer"));
         await Expect(page.Locator("#who")).ToHaveTextAsync("Ann, viewer");
         await page.ReloadAsync();
         await Expect(page.Locator("#volumes tbody tr")).ToHaveCountAsync(9);
         Assert.Equal("", await page.EvaluateAsync<string>("document.cookie"));
-        await page.GetByRole(AriaRole.Button, new() { Name = "Log out" }).ClickAsync();
-        await Expect(page.GetByLabel("Token")).ToBeVisibleAsync();
+        await page.RouteAsync("**/v1/session", route => route.AbortAsync());
+        await user.ClickAsync("Log out");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("this browser still has the token");
+        await page.UnrouteAsync("**/v1/session");
+        await Expect(page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("A token is required to view this pool.");
+        Assert.Empty(await page.Context.CookiesAsync());
     }
 
     [Fact]
@@ -145,9 +146,9 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await using var served = await ServedNode.StartAsync(many.Node, new(new Known(Role.Admin), others: many));
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.Locator("#volumes tbody tr")).ToHaveCountAsync(50);
-        await page.GetByRole(AriaRole.Searchbox).FillAsync("VM-4321");
+        await new PageUser(page).TypeAsync("#search", "VM-4321");
         await Expect(page.Locator("#volumes tbody tr")).ToHaveCountAsync(1);
-        await Expect(page.Locator("#volumes-note")).ToHaveTextAsync("1 of 5,000 disks");
+        await Expect(page.Locator("#volumes-note")).ToHaveTextAsync("1 of 4,994 disks");
     }
 
     [Fact]
@@ -157,9 +158,9 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Volumes[0] = pool.Volumes[0] with { Alias = name };
         pool.Hosts[0].Guests[0] = PagePool.Guest(name, pool.Volumes[0], "io-error", "failed", $"{name} failed", isError: true);
         pool.Hosts[0].Warnings.Add(new("care", $"guest {name}: {new string('x', 300)}") { Code = ProblemCode.GuestPaused, Guest = name });
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url, new() { Width = 390, Height = 844 });
-        await Expect(page.Locator("#volumes tbody th").First).ToHaveTextAsync(name);
+        await Expect(page.Locator("#guests tbody th").First).ToContainTextAsync(name);
         await Expect(page.GetByRole(AriaRole.Heading).First).ToContainTextAsync(name);
         Assert.Equal(0, await page.Locator("img").CountAsync());
         Assert.Equal(390, await page.EvaluateAsync<int>("document.documentElement.scrollWidth"));
@@ -170,11 +171,14 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         pool.Snapshot("mail", "monday");
         pool.Snapshot("mail", "tuesday");
-        await using var served = await ServeAsync(Role.Viewer);
+        await using var served = await pool.ServeAsync(Role.Viewer);
         var page = await chromium.OpenAsync(served.Url);
-        await page.GetByRole(AriaRole.Searchbox).FillAsync("monday");
-        await Expect(page.Locator("#volumes tbody tr"))
-            .ToHaveTextAsync(["mailmailin useon hostb–40 GiB4.25 GiB", "tuesdaysnapshot40 GiB1 GiB", "mondaysnapshot40 GiB1 GiB"]);
+        await new PageUser(page).TypeAsync("#search", "monday");
+        await Expect(page.Locator("#guests tbody tr")).ToHaveTextAsync(
+        [
+            "mailnot registeredrunninghostb4.25 GiB", "maildiskin usehostb40 GiB4.25 GiB", "tuesdaysnapshot40 GiB1 GiB",
+            "mondaysnapshot40 GiB1 GiB",
+        ]);
         await Expect(page.Locator("#new-disk")).ToBeHiddenAsync();
         await Expect(page.Locator("#latency-note")).ToHaveTextAsync("18 extends: median 12 ms, longest 41 ms");
         pool.Space = pool.Space with { FreeBytes = 15L << 30 };
@@ -188,23 +192,29 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Tasks.Work.SetResult(ScriptedNode.Volume);
         // A browser would resolve this name in a path, and delete the disk.
         pool.Snapshot("scratch", "..");
-        await using var served = await ServeAsync(Role.Operator);
+        await using var served = await pool.ServeAsync(Role.Operator);
         var page = await chromium.OpenAsync(served.Url);
-        await SubmitAsync(page, "New disk", " größer ", "Created");
-        await SubmitAsync(page, "Snapshot scratch", "new", "Took a snapshot");
-        await SubmitAsync(page, "Resize scratch", "1", "Enter more than");
-        await SubmitAsync(page, "Resize scratch", "50", "Resized");
-        await page.GetByRole(AriaRole.Button, new() { Name = "Delete scratch@..", Exact = true }).ClickAsync();
+        var user = new PageUser(page);
+        await SubmitAsync(user, "New disk", "mail", "A disk named mail exists already. Choose another name.");
+        await SubmitAsync(user, "New disk", " größer ", "Created");
+        await SubmitAsync(user, "Snapshot scratch", "  ", "Enter a name.");
+        await SubmitAsync(user, "Snapshot scratch", "new", "Took a snapshot");
+        await user.ClickAsync("Resize scratch");
+        await user.ConfirmSizeAsync("Resized", "+10G", "scratch will have 50 GiB.");
+        await user.ClickAsync("Delete scratch@..");
         await page.Locator("#ask-yes").DispatchEventAsync("click", new { detail = 2, cancelable = true });
         await Expect(page.Locator("#ask-yes")).ToHaveTextAsync("Delete snapshot");
         await page.Keyboard.PressAsync("Escape");
         Assert.Empty(pool.Tasks.List());
-        await SubmitAsync(page, "Delete scratch@..", "", "Deleted snapshot");
-        await SubmitAsync(page, "Delete scratch", "db", "not the name");
+        await SubmitAsync(user, "Delete scratch@..", null, "Deleted snapshot");
+        await user.ChooseAsync("scratch", "Delete");
+        await user.ConfirmAsync("not the name", "db");
         pool.Node.Found = pool.Volumes[8] with { Alias = "kept" };
-        await SubmitAsync(page, "Delete scratch", "scratch", "is now named kept");
+        await user.ChooseAsync("scratch", "Delete");
+        await user.ConfirmAsync("is now named kept", "scratch");
         pool.Node.Found = null;
-        await SubmitAsync(page, "Delete scratch", "scratch", "Deleted scratch");
+        await user.ChooseAsync("scratch", "Delete");
+        await user.ConfirmAsync("Deleted scratch", "scratch");
         await served.DisposeAsync();
         var changes = pool.Node.Asked.ToArray().OfType<ITaskRequest>().ToList();
         Assert.True(changes is
@@ -223,8 +233,8 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         var tasks = (ScriptedGuestTasks)pool.Node.GuestTasks;
         (tasks.Id, tasks.Error) = ("1-9f3c51d07be2a644", "QEMU has exited.");
-        await using var served = await ServeAsync(Role.Operator);
-        await SubmitAsync(await chromium.OpenAsync(served.Url), "Snapshot db", "now", tasks.Error);
+        await using var served = await pool.ServeAsync(Role.Operator);
+        await SubmitAsync(new(await chromium.OpenAsync(served.Url)), "Snapshot guest db", "now", tasks.Error);
         Assert.Equal([pool.Volumes[0].Volume], Assert.IsType<GuestWork.Snapshot>(Assert.Single(tasks.Begun)).Disks);
     }
 
@@ -233,7 +243,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         pool.Hosts[1].State = "free";
         pool.Hosts[1].Since = 600;
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The node of 'hostb' is stopped");
         await Expect(page.Locator("#hosts tbody tr").Nth(1)).ToContainTextAsync("hostbSPMnode stopped");
@@ -244,7 +254,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         pool.Hosts.Add(new(4, "spare") { State = "dead" });
         pool.Hosts.Add(new(240, "offline-240") { State = "dead" });
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("'spare' is lost");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Forget: spare" })).ToBeVisibleAsync();
@@ -258,7 +268,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var running = new TaskReply("2-1", "merge", pool.Volumes[1].Volume, "running", 0.4, CanCancel: true) { Started = started };
         pool.Hosts[1].Tasks.Add(running with { Task = "2-0", Kind = "upload", State = "done", Ended = started.AddSeconds(7) });
         pool.Hosts[1].Tasks.Add(running);
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url, new() { Width = 390, Height = 844 });
         await Expect(page.Locator("#tasks tbody tr")).ToHaveTextAsync(new Regex("^merge mail1. Jun 202040 %Cancel$"));
         await Expect(page.Locator("#finished")).ToBeHiddenAsync();
@@ -272,9 +282,9 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
     {
         pool.Volumes[8] = pool.Volumes[8] with { Alias = null, State = "initializing", Problems = ["its creation has not completed"] };
         pool.Hosts[1].Tasks.Add(new("t", "upload", pool.Volumes[8].Volume, "running", 0.4, CanCancel: true) { Name = "cloud" });
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.Locator("#volumes tbody tr").First).ToContainTextAsync("cloudbeing created–");
+        await Expect(page.Locator("#volumes tbody tr").First).ToContainTextAsync("cloudbeing createdupload, 40 %");
     }
 
     [Fact]
@@ -283,30 +293,14 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         BackupAgeReply Backup(int disk, int year) => new(BackedUpDisk.Of(pool.Volumes[disk]), new(year, 6, 15, 12, 0, 0, TimeSpan.Zero));
         pool.Hosts[1].Backups.AddRange(Backup(0, 2019), Backup(1, 2020) with { NeverSucceeded = true });
         pool.Hosts[2].Backups.AddRange(Backup(0, 2020));
-        await using var served = await ServeAsync();
+        await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
-        await Expect(page.Locator("#volumes td.care")).ToHaveTextAsync([new Regex("Jun 2020"), new Regex("none yet")]);
+        await Expect(page.Locator("#guests td.care")).ToHaveTextAsync([new Regex("Jun 2020"), new Regex("none yet")]);
     }
 
-    static async Task SubmitAsync(IPage page, string button, string typed, string outcome)
+    static async Task SubmitAsync(PageUser user, string button, string? typed, string outcome)
     {
-        await page.GetByRole(AriaRole.Button, new() { Name = button, Exact = true }).ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Dialog)).ToBeVisibleAsync();
-        await page.Keyboard.TypeAsync(typed);
-        await page.Locator("#ask-yes").ClickAsync();
-        // A string ignores case, so "Resized" would match the adjacent buttons "Resize" and "Delete".
-        await Expect(page.GetByText(new Regex(Regex.Escape(outcome)))).ToBeVisibleAsync();
-        await page.Keyboard.PressAsync("Escape");
-    }
-
-    Task<ServedNode> ServeAsync(Role role = Role.Admin)
-    {
-        pool.Refresh();
-        return ServedNode.StartAsync(pool.Node, new(new Known(role), others: pool));
-    }
-
-    sealed class Known(Role role) : ICallers
-    {
-        public ValueTask<Caller?> FindAsync(Socket connection) => new(new Caller(role, "somebody"));
+        await user.ClickAsync(button);
+        await user.ConfirmAsync(outcome, typed);
     }
 }
