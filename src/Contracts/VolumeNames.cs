@@ -30,12 +30,14 @@ public sealed partial class VolumeNames
         Mention().Matches(message).Select(mention => mention.Groups["uuid"].Value).Distinct();
 
     /// <summary>Replaces each <c>volume UUID</c> and each quoted UUID by the disk's name. Commands keep their UUIDs.</summary>
-    public string Apply(string message) => Mention().Replace(message, mention =>
+    /// <param name="isPast">Names only the disks, because a volume may have become a snapshot since the message.</param>
+    public string Apply(string message, bool isPast = false) => Mention().Replace(message, mention =>
     {
         if (Find(mention.Groups["uuid"].Value) is not { } name)
         {
             return mention.Value;
         }
+        name = isPast ? name.Split('@')[0] : name;
         return mention.Value.StartsWith('\'') ? $"'{name}'" : $"disk '{name}'";
     });
 

@@ -12,7 +12,8 @@ public abstract record GuestRequest : DiskRequest
 public sealed record CloneGuestRequest(string Name, bool Restart = false) : GuestRequest;
 
 /// <param name="Disks">Also deletes its writable disks, except those that another guest uses.</param>
-public sealed record DeleteGuestRequest(bool Disks = false) : GuestRequest;
+/// <param name="Confirmed">The ids of the disks that the user has seen. If the guest has others, its disks are not deleted.</param>
+public sealed record DeleteGuestRequest(bool Disks = false, IReadOnlyList<string>? Confirmed = null) : GuestRequest;
 
 /// <inheritdoc cref="SnapshotDiskRequest"/>
 public sealed record SnapshotGuestRequest(string Name, string Quiesce = "try") : GuestRequest;

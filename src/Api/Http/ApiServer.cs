@@ -86,7 +86,7 @@ static class ApiServer
         {
             app.Use((context, next) => EnableForwardingAsync(forwarder, context, next));
         }
-        app.Use((context, next) => JoinWait.RunAsync(node, TimeProvider.System, context, next, app.Lifetime.ApplicationStopping));
+        app.Use((context, next) => JoinWait.RunAsync(node, TimeProvider.System, context, next));
         app.Use((context, next) => ChooseHostAsync(node, context, next));
         app.Use((context, next) => ShortPrefixGuard.CheckAsync(node, context, next));
         MapReading(app, node, hasGateway: settings.Gateway is not null);
@@ -199,7 +199,7 @@ static class ApiServer
     internal static async Task<T> Audited<T>(INodeService node, HttpRequest http, Task<T> doing)
     {
         var done = await doing;
-        Operators.Note(node.History, http, Audit.DescriptionOf(http.HttpContext));
+        Operators.Note(node.History, http, Operators.WithGuestName(http, Audit.DescriptionOf(http.HttpContext), done));
         return done;
     }
 

@@ -13,17 +13,16 @@ static class JoinWait
     /// <summary>libvirt's hook and other nodes have limits of their own, and a guest's stop must not wait.</summary>
     static readonly string[] Immediate = ["/libvirt/hook", "/definition-steps", "/stop", "/deactivate"];
 
-    /// <param name="stopping">Ends the wait, so that it does not hold up the node's stop.</param>
-    public static async Task RunAsync(
-        INodeService node, TimeProvider clock, HttpContext context, RequestDelegate next, CancellationToken stopping)
+    public static async Task RunAsync(INodeService node, TimeProvider clock, HttpContext context, RequestDelegate next)
     {
         if (!node.IsJoining || !MayWait(context))
         {
             await next(context);
             return;
         }
-        // libvirt's hook would refuse the start, and libvirt does not pass on why.
-        if (context.Request.Path.Value!.EndsWith("/start", StringComparison.Ordinal))
+        // libvirt's hook would refuse a start for good. The steps of a disk operation would wait on after their client has left.
+        var path = context.Request.Path;
+        if (path.Value!.EndsWith("/start", StringComparison.Ordinal) || path.StartsWithSegments("/v1/disks", StringComparison.Ordinal))
         {
             await AwaitJoinAsync();
             await next(context);
@@ -53,7 +52,7 @@ static class JoinWait
 
         async Task<bool> AwaitAsync(Func<bool> holds, TimeSpan limit)
         {
-            for (var began = clock.GetTimestamp(); !holds() && !stopping.IsCancellationRequested && clock.GetElapsedTime(began) < limit;)
+            for (var began = clock.GetTimestamp(); !holds() && clock.GetElapsedTime(began) < limit;)
             {
                 await Task.Delay(Poll, clock, context.RequestAborted);
             }

@@ -15,6 +15,14 @@ static class Operators
         }
     }
 
+    /// <summary>Replaces the UUID by which a request has addressed a guest, because it means nothing once the guest is deleted.</summary>
+    public static string? WithGuestName(HttpRequest http, string? what, object? reply)
+    {
+        var name = (reply as DefinitionReply)?.Name ?? (reply as TaskReply)?.Volume;
+        return http.RouteValues["guest"] is string given && Guid.TryParse(given, out _) && name is not null
+            ? what?.Replace(Name(given), Name(name), StringComparison.Ordinal) : what;
+    }
+
     /// <returns>The caller's name, or only its address if it is anonymous.</returns>
     public static string? CallerName(HttpContext context) => Access.CallerOf(context) is { IsAnonymous: false } caller
         ? caller.HasToken && AddressOf(context) is { } address ? $"{caller.Who} at {address}" : caller.Who : AddressOf(context);

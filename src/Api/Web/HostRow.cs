@@ -8,7 +8,7 @@ namespace OvirtSpm.Api.Web;
 /// <param name="Silence">The error, if the host did not respond.</param>
 sealed record HostRow(
     string Name, string State, string Role, string Kind, string? Url, string? Build, int? Preference, bool? Maintenance, double? Since, double? Margin, double Lasts, bool? Reached,
-    string? Doing, string? Silence, HostLoadReply? Load)
+    string? Doing, string? Silence, HostLoadReply? Load, bool? Fenced)
 {
     /// <summary>R19: a lease lasts 8 T, and is renewed every 2 T + 0.5 s.</summary>
     const int LeaseTimeouts = 8, LateTimeouts = 3;
@@ -22,7 +22,7 @@ sealed record HostRow(
             host.Name, isOff ? "fail" : host.State, host.Role, host.Kind, host.ForUser().Url, host.Build,
             host.Preference > 0 ? host.Preference : null, host.Maintenance ? true : null,
             host.State == "live" ? Late(host.SinceSeconds, own) : Whole(host.SinceSeconds), Whole(status?.LeaseMarginSeconds), LeaseTimeouts * own.IoTimeoutSeconds,
-            answer?.Report is not null ? true : host.Reached, status?.Role, answer?.Silence, load);
+            answer?.Report is not null ? true : host.Reached, status?.Role, answer?.Silence, load, host.Fenced);
     }
 
     /// <returns>Null as long as the next renewal is not late.</returns>

@@ -229,7 +229,7 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     {
         var events = await OfLunAsync("the events", pool.EventsAsync(LastEvents));
         var names = disks?.Names ?? VolumeNames.None;
-        Rows.Put("events", events.Select(one => one with { Text = names.Apply(one.Text) }).ToList());
+        Rows.Put("events", events.Select(one => one with { Text = names.Apply(one.Text, isPast: true) }).ToList());
     }
 
     async Task ReadVolumesAsync()

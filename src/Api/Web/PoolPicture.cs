@@ -48,7 +48,7 @@ static class PoolPicture
         var tasks = TaskList.InOrder(whole).DistinctBy(task => task.Task).ToList();
         return [.. tasks.Take(tasks.Count(task => !task.HasEnded) + ShownFinishedTasks).Select(task => new TaskRow(
             task.Task, TaskList.KindOf(task), TaskList.SubjectOf(task, names), task.State, Math.Round(task.Progress, 3), task.CanCancel,
-            task.Error is { } error ? names.Apply(error) : null, task.Guest?.Waits ?? task.Details?.Waits,
+            task.Error is { } error ? names.Apply(error, isPast: true) : null, task.Guest?.Waits ?? task.Details?.Waits,
             task.Started, task.Ended, task.Volume))];
     }
 

@@ -62,6 +62,9 @@ sealed class MemberDirectory(
     public MemberRecord? RecordOf(HostGeneration generation) =>
         generation.Host >= 1 && generation.Host <= known.Length ? known[generation.Host - 1].Of(generation.Generation) : null;
 
+    /// <summary>The latest member record of any generation of a host; null if none has been read.</summary>
+    public MemberRecord? NewestOf(int host) => host >= 1 && host <= known.Length ? known[host - 1].Newest : null;
+
     /// <summary>Returns a host's display name.</summary>
     public string DisplayName(int host) =>
         KnownHost.Label(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);

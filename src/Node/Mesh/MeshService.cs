@@ -61,7 +61,9 @@ sealed class MeshService(
         {
             return NameOf(directory.Tls);
         }
-        return directory.RecordOf(generation) is { } record ? NameOf((record.SpeaksTls, record.RefusesPlain)) : null;
+        // After a host's restart, its new record is read only some seconds later.
+        var known = directory.RecordOf(generation) ?? directory.NewestOf(generation.Host);
+        return known is { } record ? NameOf((record.SpeaksTls, record.RefusesPlain)) : null;
     }
 
     static string NameOf((bool SpeaksTls, bool RefusesPlain) tls) => tls switch

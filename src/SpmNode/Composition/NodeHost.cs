@@ -29,7 +29,7 @@ static class NodeHost
     /// </summary>
     static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>R62: no disk is extended until this process has exited.</summary>
+    /// <summary>R62: no disk is extended until this process has exited. A node that has never joined only holds requests.</summary>
     static readonly TimeSpan ClientTimeoutInRestart = TimeSpan.FromSeconds(0.25);
 
     /// <param name="find">Locates the node's domain.</param>
@@ -142,7 +142,7 @@ static class NodeHost
             },
             ending => domain.RunAsync(service.Ready, ending),
             ended => Task.WhenAll(background.Select(run => run(domain.Loops, ended))),
-            () => options.IsRestarting() ? ClientTimeoutInRestart : ClientTimeout);
+            () => options.IsRestarting() || domain.Service.IsJoining ? ClientTimeoutInRestart : ClientTimeout);
         await using var app = ApiServer.Build(listener, domain.Service, lifetime, new ApiServerOptions(
             new LocalCallers(options.InsecureListen, options.Loopback == "open", options.AdminGroup is not null, ThisHost.BootClock),
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,

@@ -37,11 +37,14 @@ static class WholeGuestVerbs
         command.SetAction(async (parsed, stop) =>
         {
             var (call, withDisks) = (CallOf(parsed, stop), parsed.GetValue(disks));
+            GuestInfoReply? shown = null;
             if (!parsed.GetValue(yes))
             {
-                await call.ConfirmAsync(async node => LossOf(await node.GuestInfoAsync(NameIn(parsed)), withDisks));
+                await call.ConfirmAsync(async node => LossOf(shown = await node.GuestInfoAsync(NameIn(parsed)), withDisks));
             }
-            var reply = await call.RunAsync("deleting", new DeleteGuestRequest(withDisks) { Disk = NameIn(parsed) });
+            // A repetition with a request id must send the same request, also with --yes.
+            var confirmed = parsed.GetValue(request) is null ? shown?.Guest.Disks : null;
+            var reply = await call.RunAsync("deleting", new DeleteGuestRequest(withDisks, confirmed) { Disk = NameIn(parsed) });
             call.Print(reply, $"deleted guest '{reply.Guest?.Name}'");
         });
         return command.In(DomainScope.Home);

@@ -110,6 +110,7 @@ static class DependentGuests
     /// <returns>Whether the node has joined during this call.</returns>
     public static async Task<bool> AwaitJoinAsync(WorkflowContext context, string url)
     {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(context.Stop, Interruption.Signaled);
         for (var (began, hasWaited) = (context.Clock.GetTimestamp(), false); ; hasWaited = true)
         {
             var (_, status, _) = await DomainQuery.AskOneAsync(context.Connect, url, node => node.StatusAsync());
@@ -121,7 +122,7 @@ static class DependentGuests
             {
                 return false;
             }
-            await Task.Delay(TimeSpan.FromSeconds(0.25), context.Clock, context.Stop);
+            await Task.Delay(TimeSpan.FromSeconds(0.25), context.Clock, stop.Token);
         }
     }
 

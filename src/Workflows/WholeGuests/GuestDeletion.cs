@@ -31,6 +31,10 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
         var (chosen, notes) = (new List<PlacedDisk>(), new List<string>());
         foreach (var disk in disks)
         {
+            if (request is { Disks: true, Confirmed: { } confirmed } && !confirmed.Contains(disk.Id))
+            {
+                throw Refusal.Conflict($"guest '{guest.Name}' was not deleted, because it also has disk '{disk.Name}' by now.");
+            }
             var user = await guest.FindOtherUserAsync(disk);
             if (user is not null || !request.Disks)
             {

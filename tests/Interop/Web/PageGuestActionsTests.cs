@@ -39,10 +39,13 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
         user = await LogInAsync(rack, port, "admin");
         await ManageAsAdminAsync(rack, user);
 
+        await rack.A.BecomeSpmAsync();
         await rack.B.DoAsync("spm guest start vm --on hostb");
         await Expect(user.Row("vm")).ToContainTextAsync("runninghostb");
         await rack.B.PowerAsync("off");
         await Expect(user.Row("vm").Locator("td.bad")).ToContainTextAsync("hostb");
+        await user.IsDisabledAsync(
+            "vm-disk", "Resize", "hostb is lost, and still holds vm-disk. If it is off, confirm under Hosts that it is dead.");
     }
 
     static async Task ManageAsAdminAsync(Rack rack, PageUser user)
@@ -67,11 +70,17 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
         await Expect(user.Row("web-vda")).ToContainTextAsync("in another domainnext");
         await user.ChooseAsync("guest web", "Delete");
         await user.Page.Locator("#ask-choice").SelectOptionAsync("delete");
+        await rack.A.DoAsync("spm disk create late 8M --domain next; spm guest attach web late");
+        await user.ConfirmAsync("it also has disk 'late' by now", "web");
+        await Expect(user.Row("late")).ToBeVisibleAsync();
+        await user.ChooseAsync("guest web", "Delete");
+        await user.Page.Locator("#ask-choice").SelectOptionAsync("delete");
         await user.ConfirmAsync("Deleted web.", "web");
 
         Assert.DoesNotContain("web", await rack.A.DoAsync("virsh list --all; spm disk list; spm guest list --all"));
         Assert.DoesNotContain("before", await rack.A.DoAsync("spm snapshot list --guest vm"));
         await Expect(user.Page.Locator("#finished")).ToContainTextAsync("vm@before");
+        await Expect(user.Page.Locator("#events")).ToContainTextAsync("guest delete 'web'");
         await Expect(user.Page.Locator("#finished")).Not.ToContainTextAsync(new Regex("[0-9a-f]{8}"));
     }
 

@@ -50,7 +50,8 @@ export function arm(button, { run, why }) {
 
 // Fills a cell with a button for each action. describe(label) returns the button's name for screen readers.
 export function buttons(cell, actions, describe) {
-  list(cell, actions, ({ label }) => label, () => make('button'), (button, action) => {
+  // A button keeps its place and the focus when Stop becomes Start.
+  list(cell, actions, (action) => actions.indexOf(action), () => make('button'), (button, action) => {
     say(button, action.label);
     button.setAttribute('aria-label', describe(action.label));
     arm(button, action);

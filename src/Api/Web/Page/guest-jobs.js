@@ -3,9 +3,9 @@ import { confirm } from './ask.js';
 import { allRecords } from './domains.js';
 import { date, many } from './format.js';
 import { action } from './menu.js';
-import { ask } from './node.js';
+import { ask, Refused } from './node.js';
 import { isLocal, may, pool, whyNoSpm, whyOffline } from './pool.js';
-import { progressOf, whyProtected } from './volumes.js';
+import { progressOf, whyHeld, whyProtected } from './volumes.js';
 import { checkName, checkTyped, nameOfNow } from './words.js';
 
 const pathOf = (guest, route) => `/definitions/${guest.key}/${route}`;
@@ -16,7 +16,9 @@ const whyUnregistered = (guest) => whyOffline() || (!guest.record && 'It is not 
 const whyRunning = (guest) => runs(guest) && `It is running on ${guest.host}. Stop it first.`;
 const whyBlocked = ({ record }) => ['moving', 'damaged'].includes(record?.state)
   && (record.unfinished ? 'Its revert or deletion is not complete.' : `Its record is ${record.state}.`);
-const whyBusy = (guest) => whyNoSpm() || (guest.task && `A task is running on it: ${progressOf(guest.task)}.`);
+const whyLost = (guest) => guest.disks.map(whyHeld).find(Boolean);
+const whyBusy = (guest) => whyNoSpm() || whyLost(guest) || (guest.task && `A task is running on it: ${progressOf(guest.task)}.`);
+const whyIncomplete = (guest) => guest.lacksDisk && 'One of its disks is in no domain that this host can reach.';
 const whyUpgrading = () => pool.node.isUpgrading && 'All hosts of the pool must be upgraded first.';
 
 // An operator can start a guest only where the pool would restart it.
@@ -29,12 +31,13 @@ function whyNoHost() {
 export function actionsOfGuest(guest) {
   if (!may('operator') || isLocal()) return [];
   const unknown = whyUnregistered(guest), isOff = guest.record?.state === 'stopped', isMarked = guest.record?.restart;
-  const stuck = whyBusy(guest) || whyBlocked(guest), lost = guest.state === 'unknown' && 'Its host does not answer.';
+  const stuck = whyBusy(guest) || whyBlocked(guest) || whyIncomplete(guest);
+  const lost = guest.state === 'unknown' && 'Its host does not answer.';
   return [
     guest.record && !runs(guest) && action('Start', () => start(guest), 'Start it on its host, or on the one with most free memory',
-      unknown, whyBlocked(guest), whyNoHost()),
+      unknown, whyBlocked(guest), whyLost(guest), whyIncomplete(guest), whyNoHost()),
     !isOff && action('Stop', () => stop(guest), 'Shut it down, and keep it off', unknown, whyBlocked(guest)),
-    action('Snapshot', () => takeSnapshot(guest), 'Keep its current state', stuck, lost, guest.record && whyUpgrading(),
+    action('Snapshot', () => takeSnapshot(guest), 'Keep its current state', lost, stuck, guest.record && whyUpgrading(),
       !guest.record && !guest.disks.length && 'It has no disk in this domain.'),
     ...(may('admin') ? [
       action('Clone', () => clone(guest), 'Copy it to a new guest', unknown, stuck, whyRunning(guest), whyUpgrading()),
@@ -141,10 +144,16 @@ function remove(guest) {
     choice: { label: 'Disks', options },
     call: ({ name, choice, run }) => {
       checkTyped(name, 'guest', guest.name);
-      return run('POST', pathOf(guest, 'deletion'), { disks: !!choice });
+      return run('POST', pathOf(guest, 'deletion'), { disks: !!choice, confirmed: guest.disks.map((disk) => disk.id) });
     },
     done: () => `Deleted ${guest.name}.`,
   });
+}
+
+// A later snapshot may have taken the name while the dialog was open.
+async function nameOf(guest, { name, taken }) {
+  if ((await ask('GET', pathOf(guest, 'snapshots'))).some((one) => one.name === name && one.taken === taken)) return name;
+  throw new Refused(409, `This snapshot ${name} has been deleted or replaced. Nothing was changed.`);
 }
 
 function revert(guest, snapshot) {
@@ -155,9 +164,9 @@ function revert(guest, snapshot) {
     yes: 'Revert guest',
     danger: true,
     name: { label: 'Guest', value: '' },
-    call: ({ name, run }) => {
+    call: async ({ name, run }) => {
       checkTyped(name, 'guest', guest.name);
-      return run('POST', pathOf(guest, 'revert'), { snapshot: snapshot.name });
+      return run('POST', pathOf(guest, 'revert'), { snapshot: await nameOf(guest, snapshot) });
     },
     done: () => `Reverted ${guest.name} to ${snapshot.name}.`,
   });
@@ -169,7 +178,7 @@ function removeSnapshot(guest, snapshot) {
     text: `${guest.name} stays as it is, but can no longer be reverted to this snapshot.`,
     yes: 'Delete snapshot',
     danger: true,
-    call: ({ run }) => run('POST', pathOf(guest, 'snapshot-deletion'), { snapshot: snapshot.name }),
+    call: async ({ run }) => run('POST', pathOf(guest, 'snapshot-deletion'), { snapshot: await nameOf(guest, snapshot) }),
     done: () => `Deleted snapshot ${snapshot.name}.`,
   });
 }

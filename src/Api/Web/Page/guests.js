@@ -1,7 +1,8 @@
 // The rows of the guests: the registered ones of all domains, and those that a host only watches.
-import { allRecords, disksElsewhere } from './domains.js';
+import { allRecords, disksElsewhere, linkTo, otherDomains, readOtherDomains } from './domains.js';
 import { date } from './format.js';
 import { actionsOfGuest, actionsOfSnapshot } from './guest-jobs.js';
+import { action } from './menu.js';
 import { ask, Refused } from './node.js';
 import { isRunning, pool, standing } from './pool.js';
 import { searched } from './table.js';
@@ -31,6 +32,7 @@ export function describeGuests(disks, changed) {
     const earlier = volumes.every((volume) => byId.has(volume)) ? [] : lastDisks.get(guest.key) ?? [];
     guest.disks = [...new Set([...guest.record?.disks ?? [], ...volumes, ...earlier].map((id) => byId.get(id)).filter(Boolean))];
     lastDisks.set(guest.key, guest.disks.map((disk) => disk.id));
+    guest.lacksDisk = !!guest.record?.disks.some((id) => !byId.has(id) && isMissing(id));
     guest.task = tasks.get(guest.name) ?? guest.disks.find((disk) => disk.task)?.task;
     for (const disk of guest.disks) Object.assign(disk, { guest: guest.name, isWatched: guest.live && guest.live.state !== 'unknown' });
     Object.assign(guest, stateOf(guest));
@@ -38,13 +40,31 @@ export function describeGuests(disks, changed) {
   });
 }
 
-const foreignRow = (disk) => ({ ...disk, key: disk.id, state: 'in another domain', more: disk.domain, names: disk.name, snapshots: [] });
+const foreignRow = (disk) => ({
+  ...disk, key: disk.id, title: disk.name, state: 'in another domain', more: disk.domain, names: disk.name, snapshots: [],
+  actions: () => [action('Show', () => location.assign(linkTo(disk.domain, disk.name).href), `Open the page of domain ${disk.domain}`)],
+});
 
-function stateOf({ record, live, task }) {
+// The disks of other domains are read rarely, so an unknown one counts as missing only after they were read again.
+const sought = new Map();
+let seeking;
+
+function isMissing(id) {
+  if (!otherDomains.length) return !pool.you.gateway;
+  if (!sought.has(id)) {
+    sought.set(id, false);
+    seeking ??= readOtherDomains(true).finally(() => { seeking = null; });
+    seeking.then(() => sought.set(id, true));
+  }
+  return sought.get(id);
+}
+
+function stateOf({ record, live, task, lacksDisk }) {
   if (record?.unfinished && task) return { state: 'blocked', level: 'care', more: progressOf(task) };
   if (record?.unfinished) return { state: 'blocked', level: 'bad', more: 'repeat its revert or deletion' };
   const problem = live && (!record || record.state === 'running') && standing(live);
   if (problem) return { state: problem.state, level: problem.level, more: problem.why };
+  if (lacksDisk && record.state === 'stopped') return { state: 'stopped', level: 'care', more: 'a disk is missing' };
   const state = record?.state ?? 'running', levels = { running: '', stopped: '', stopping: 'care', moving: 'care' };
   return { state, level: levels[state] ?? 'bad', more: record?.reason ?? progressOf(task) };
 }
@@ -57,6 +77,7 @@ function summaryOf(guest) {
   return {
     title: `guest ${name}`, host, size: record?.memoryBytes, used: disks.reduce((sum, disk) => sum + disk.used, 0),
     backup: backup && { ...backup, neverSucceeded: backups.length < own.length || backups.some((one) => one.neverSucceeded) },
+    backupNote: own.length < disks.length && (own.length ? 'this domain only' : `see ${disks[0].domain}`),
     rank: ranks[level] ?? (state === 'running' ? 2 : 3), tags: [record?.restart && 'restart', !record && 'not registered'],
     names: [name, host, ...disks.map((disk) => disk.names)].join('\n'), uuids: [guest.key, ...disks.flatMap((disk) => disk.uuids ?? [])],
     actions: () => actionsOfGuest(guest),

@@ -36,7 +36,7 @@ function stateOf(host) {
   if (host.kind === 'other') return { text: 'another program', level: 'care' };
   if (host.kind !== 'node') return { text: host.kind === 'left' ? 'left while joining' : 'joining' };
   if (isLost(host)) return { text: host.state === 'dead' ? 'dead' : 'lost', more: `silent for ${span(host.since ?? 0)}`, level: 'bad' };
-  if (host.silence) return { text: 'does not answer', more: host.silence, level: 'care' };
+  if (host.silence) return { text: 'does not answer', level: 'care' };
   if (host.reached === false) return { text: 'unreachable', more: 'over the network', level: 'care' };
   if (host.since) return { text: 'renewal overdue', more: `last seen ${span(host.since)} ago`, level: 'care' };
   const more = [host.maintenance && 'maintenance', host.preference && 'preferred as SPM'].filter(Boolean).join(', ');

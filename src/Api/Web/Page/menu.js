@@ -7,7 +7,7 @@ let openFor;
 find('menu-close').addEventListener('click', () => box.close());
 
 // A row has buttons for these. The others are in its menu.
-const frequent = ['Start', 'Stop', 'Snapshot', 'Resize', 'Revert', 'New disk', 'Delete'];
+const frequent = ['Start', 'Stop', 'Snapshot', 'Resize', 'Revert', 'New disk', 'Delete', 'Show'];
 
 // `reasons` are texts, or false where one does not apply. The first text says why the action cannot work now.
 export const action = (label, run, explanation, ...reasons) => ({ label, run, explanation, why: reasons.find(Boolean) });

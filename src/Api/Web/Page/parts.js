@@ -3,6 +3,7 @@ import { bar, find, list, make, say } from './dom.js';
 import { otherDomains } from './domains.js';
 import { many, size, span, time } from './format.js';
 import { fillsUp, leader, mayFill, pool } from './pool.js';
+import { replaced } from './words.js';
 
 // Each severity's label and color, the worst first.
 const severities = { critical: ['Urgent', 'bad'], warning: ['Warning', 'care'], unknown: ['Unknown', 'care'], note: ['Note', 'note'] };
@@ -38,7 +39,7 @@ export function drawVerdict() {
     row.dataset.level = severities[problem.severity][1];
     say(label, severities[problem.severity][0]);
     say(text, problem.text);
-    say(command, problem.text.includes(problem.command) ? '' : problem.command);
+    say(command, problem.text.includes(problem.command) || replaced.test(problem.command) ? '' : problem.command);
     say(code, [problem.domainName, problem.code].filter(Boolean).join(': '));
   });
 }

@@ -1,7 +1,7 @@
 // A searched, sorted and paged table of guests or disks. Each item is a row, and can have further rows beneath it.
 //
-// A row has: key, name, tags, state, more, level, rank (the worst is 0), host, backup, size, used, title (for its buttons), actions(),
-// beneath() and `names`, the text that a search looks at. A row that can be folded also has isOpen and toggle().
+// A row has: key, name, tags, state, more, level, rank (the worst is 0), host, backup, backupNote, size, used, title (for its
+// buttons), actions(), beneath() and `names`, the text that a search looks at. A row that folds also has isOpen and toggle().
 import { buttons, find, list, make, say } from './dom.js';
 import { count, date, many, size } from './format.js';
 import { buttonsOf } from './menu.js';
@@ -30,10 +30,10 @@ export function remember(name, value) {
 
 export const searched = () => find('search').value.trim().toLowerCase().replace(/\s+/g, ' ');
 
-// A state counts only from its beginning, and a UUID from eight characters.
-export function matches({ names, state = '', uuids = [] }) {
-  const typed = searched();
-  return typed.split(' ').every((word) => names.toLowerCase().includes(word)) || (typed.length > 2 && state.startsWith(typed))
+// A state or tag counts only from its beginning, and a UUID from eight characters.
+export function matches({ names, state = '', tags = [], uuids = [] }) {
+  const typed = searched(), begins = (text) => text.length > 2 && [state, ...tags].some((label) => label && label.startsWith(text));
+  return typed.split(' ').every((word) => names.toLowerCase().includes(word) || begins(word)) || begins(typed)
     || (typed.length >= 8 && uuids.some((uuid) => uuid.startsWith(typed)));
 }
 
@@ -104,7 +104,8 @@ function draw(element, row) {
   say(state.firstChild, row.state);
   say(state.lastChild, row.more ?? '');
   say(host, row.host ?? '');
-  say(backup, row.backup ? (row.backup.neverSucceeded ? 'none yet' : date(row.backup.since)) : '');
+  const age = row.backup && (row.backup.neverSucceeded ? 'none yet' : date(row.backup.since));
+  say(backup, [age, row.backupNote].filter(Boolean).join(', '));
   backup.className = Date.now() - Date.parse(row.backup?.since) > backupOverdueMs ? 'care' : '';
   say(whole, row.size ? size(row.size) : '');
   whole.dataset.label = row.toggle ? 'memory' : 'size';

@@ -3,7 +3,7 @@ import { otherDomains } from './domains.js';
 import { date, many, percent } from './format.js';
 import * as jobs from './jobs.js';
 import { action } from './menu.js';
-import { isLocal, isRunning, may, pool, whyNoSpm } from './pool.js';
+import { isLocal, isLost, isRunning, may, pool, whyNoSpm } from './pool.js';
 
 // Returns a row for each disk and template. The rows of guests set `guest` and `isWatched`.
 export function describeDisks() {
@@ -49,13 +49,21 @@ function snapshotRow(disk, snapshot) {
   };
 }
 
-export const whyBusy = (disk) => whyNoSpm() || (disk.task && `A task is running on ${disk.name}: ${progressOf(disk.task)}.`)
-  || (!disk.isReady && `${disk.name} is ${disk.state}.`);
+export const whyBusy = (disk) => whyNoSpm() || whyHeld(disk)
+  || (disk.task && `A task is running on ${disk.name}: ${progressOf(disk.task)}.`) || (!disk.isReady && `${disk.name} is ${disk.state}.`);
+
+const lostUser = (disk) => disk.on?.length && [...pool.hosts.values()].find((host) => isLost(host) && disk.on.includes(host.name));
+
+// A fence releases a lost host's disks, and so does a file server.
+export function whyHeld(disk) {
+  const host = pool.node.kind === 'block' && lostUser(disk);
+  return host && !host.fenced && `${host.name} is lost, and still holds ${disk.name}. If it is off, confirm under Hosts that it is dead.`;
+}
 
 export const whyProtected = (disk) => disk.protected && `${disk.name} is protected.`;
 
 function whyInUse(disk) {
-  if (!disk.on.length) return false;
+  if (!disk.on.length || lostUser(disk)) return false;
   return disk.guest ? `Guest ${disk.guest} is using it on ${disk.host}. Stop that guest first.` : `It is in use on ${disk.host}.`;
 }
 

@@ -4,7 +4,7 @@ import { pool } from './pool.js';
 
 const uuids = /(?:volume |disk )?'?([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})'?/g;
 // The page has its own way to do what these commands do.
-const replaced = /'spm (disk|volume|snapshot (list|revert)|task|host list|domain list|guest (list|info|start|stop|delete))\b/;
+export const replaced = /(^|')spm (disk|volume|snapshot (list|revert)|task|host list|domain list|guest (list|info|start|stop|delete))\b/;
 
 function nameOf(uuid) {
   for (const [top, disk] of pool.volumes) {
