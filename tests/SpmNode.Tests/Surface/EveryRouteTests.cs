@@ -28,9 +28,9 @@ public sealed class EveryRouteTests : IAsyncLifetime
         "POST /v1/events", "POST /v1/handover/notice",
     ];
 
-    readonly ScriptedCallers callers = new();
+    readonly UserAndNode callers = new();
     readonly Channel<AuditLine> audit = Channel.CreateUnbounded<AuditLine>();
-    readonly HttpClient http = new();
+    readonly HttpClient http = UserAndNode.ClientOfUser();
     readonly List<string> wrong = [];
     ServedPool pool = null!;
     JsonNode document = null!;
@@ -209,7 +209,14 @@ public sealed class EveryRouteTests : IAsyncLifetime
         foreach (var operation in changes)
         {
             var url = operation.Url(_ => null).Split('?')[0];
-            await CallAsync(operation, Role.Admin, $"{operation}" == StepsRoute ? Step(DefinitionAction.Define) : null);
+            // The examples of these routes only read, and so have no audit line.
+            var body = $"{operation}" switch
+            {
+                StepsRoute => Step(DefinitionAction.Define),
+                "POST /v1/definitions/{guest}/steps" => """{"action":"dropSnapshot","name":"monday"}""",
+                _ => null,
+            };
+            await CallAsync(operation, Role.Admin, body);
             var line = await audit.Reader.ReadAllAsync(Stop)
                 .FirstAsync(line => line.Verb == $"{operation.Method} {url}", Stop).AsTask().WaitAsync(Hang.Limit, Stop);
             var inPath = url.Split('/').Except(operation.Path.Split('/')).ToList();
@@ -322,7 +329,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
     async Task<(HttpStatusCode Status, string Text, string? Ignored)> CallAsync(
         ApiOperation operation, Role role, string? body = null, string? id = null, string? query = null)
     {
-        callers.Caller = new Caller(role, "'Ann'", HasToken: role != Role.Member);
+        callers.User = new Caller(role, "'Ann'", HasToken: role != Role.Member);
         var url = operation.Url(parameter => parameter switch { "task" or "transfer" => id, "wait" => "0", _ => null });
         url += query is null ? "" : $"{(url.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{query}";
         // The node identifies a caller once per connection.
@@ -347,7 +354,6 @@ public sealed class EveryRouteTests : IAsyncLifetime
     /// <returns>The reply's status line.</returns>
     async Task<string> AnnounceAsync(ApiOperation operation, long bytes)
     {
-        callers.Caller = new Caller(Role.Admin, "'Ann'", HasToken: true);
         var node = new Uri(pool.Url);
         using var client = new System.Net.Sockets.TcpClient();
         await client.ConnectAsync(node.Host, node.Port, Stop);

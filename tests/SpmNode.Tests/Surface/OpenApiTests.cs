@@ -16,7 +16,8 @@ public sealed class OpenApiTests : IAsyncLifetime
     static readonly string[] refused =
     [
         "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
-        "postChannelFinish", "deleteChannel", "postTransferDelegation",
+        "postChannelFinish", "deleteChannel", "postTransferDelegation", "postDefinitionClones", "postDefinitionSnapshots",
+        "postDefinitionSnapshotDeletion", "postDefinitionRevert",
     ];
 
     readonly CancellationTokenSource ended = new();
