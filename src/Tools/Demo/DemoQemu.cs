@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text.Json;
@@ -151,7 +152,7 @@ sealed class DemoQemu : IAsyncDisposable
 
     static async Task<QmpSession> ConnectAsync(ChildProcess process, string path, string log, CancellationToken stop)
     {
-        for (var attempt = 0; ; attempt++)
+        for (var waited = Stopwatch.StartNew(); ;)
         {
             var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             try
@@ -159,7 +160,8 @@ sealed class DemoQemu : IAsyncDisposable
                 await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), stop);
                 return await QmpSession.OpenAsync(new NetworkStream(socket, ownsSocket: true), QmpLimits.Default, TimeProvider.System, stop);
             }
-            catch (SocketException failed)
+            // A QEMU that is still starting can accept a connection, and then not answer on it.
+            catch (Exception failed) when (failed is SocketException or QmpSessionException)
             {
                 socket.Dispose();
                 if (process.HasExited)
@@ -168,7 +170,7 @@ sealed class DemoQemu : IAsyncDisposable
                         ? $"{emulator.Program} is not installed: install {emulator.Package}."
                         : $"QEMU exited with code {process.ExitCode}: {LogTail.Of(log)}");
                 }
-                if (attempt >= 1000)
+                if (waited.Elapsed > TimeSpan.FromMinutes(1))
                 {
                     throw Refusal.Unavailable($"QEMU did not open its monitor {path}: {failed.Message}");
                 }
