@@ -11,9 +11,7 @@ public static class TaskList
     public static List<TaskReply> WithoutSteps(IReadOnlyList<TaskReply> tasks)
     {
         var steps = tasks.SelectMany(task => task.Details?.Steps ?? []).ToHashSet();
-        var moved = tasks.Where(task => task.Kind == "move").Select(task => task.Subject).ToHashSet();
-        bool IsDeparture(TaskReply task) => task is { Kind: "departure", State: "done", Subject: { } disk } && moved.Contains(disk);
-        return [.. tasks.Where(task => !steps.Contains(task.Task) && !IsDeparture(task))];
+        return [.. tasks.Where(task => !steps.Contains(task.Task))];
     }
 
     public static string KindOf(TaskReply task) => task.Purpose ?? task.Kind;
