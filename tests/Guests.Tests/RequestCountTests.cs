@@ -62,6 +62,16 @@ public sealed class RequestCountTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void H18_after_the_restart_of_another_node_a_host_reads_only_what_that_has_changed()
+    {
+        const int Guests = 200;
+        var (few, many) = (CountRestartRequests(FewGuests), CountRestartRequests(Guests));
+
+        // The node that restarts reads each record once, with two requests.
+        Assert.InRange(many, 1, few + 2 * Guests + Tolerance);
+    }
+
+    [Fact]
     public void H18_a_record_is_written_unannounced_only_by_a_host_that_has_never_had_space_for_its_sector()
     {
         using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
@@ -78,6 +88,25 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         site.Start(other);
 
         Assert.Equal(DefinitionReply.Running, Assert.Single(List(site, world.Spm)).State);
+    }
+
+    static int CountRestartRequests(int guestCount)
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
+        var (world, other) = (site.World, site.World.Source);
+        for (var number = 0; number < guestCount; number++)
+        {
+            Register(site, number);
+        }
+        site.Wait(PeriodSeconds);
+        List(site, world.Spm);
+        var before = world.Requests;
+        site.Start(other);
+        other.KillNode();
+        world.Settle();
+        site.Wait(PeriodSeconds);
+        Assert.Single(List(site, world.Spm), guest => guest.State != DefinitionReply.Stopped);
+        return world.Requests - before;
     }
 
     /// <summary>The SPM looks for guests that are down every ten minutes, so the count covers more than that.</summary>

@@ -5,11 +5,17 @@ using OvirtSpm.Formats.SpmVolume;
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>H18: each host announces the guests' records that it writes, so that the others read only those again.</summary>
-/// <remarks>A host's sector has the form of <see cref="SlotChanges"/>, with the generation of its host id as the epoch.</remarks>
+/// <remarks>
+/// A host's sector has the form of <see cref="SlotChanges"/>, with the generation of its host id as the epoch. The upper
+/// half of the count is the generation in which its series began, and a series continues across restarts while it has no gap. Release 1.4.0
+/// has zero there, and begins anew in each generation.
+/// </remarks>
 sealed class RecordChanges(Membership membership)
 {
     /// <summary>ENOSPC, as the storage reports it in an <see cref="IOException"/>.</summary>
     const int NoSpace = 28;
+
+    const int SeriesShift = 32;
 
     readonly SemaphoreSlim writing = new(1);
     SlotChanges? own;
@@ -17,19 +23,22 @@ sealed class RecordChanges(Membership membership)
     /// <summary>The last generation in which this host's sector was valid.</summary>
     ulong? announcingIn;
 
+    /// <summary>The last generation in which this host has written a record without announcing it.</summary>
+    ulong? gapIn;
+
     IControlArea Area => membership.ControlArea;
 
     /// <returns>The keys of the records that may differ; null if any may.</returns>
     public static IReadOnlySet<int>? Between(Dictionary<int, SlotChanges> earlier, Dictionary<int, SlotChanges> later)
     {
-        if (!earlier.Keys.ToHashSet().SetEquals(later.Keys))
+        if (!earlier.Keys.All(later.ContainsKey))
         {
             return null;
         }
         HashSet<int> keys = [];
         foreach (var (host, changes) in later)
         {
-            if (changes.Since(earlier[host]) is not { } changed)
+            if (Since(earlier.GetValueOrDefault(host), changes) is not { } changed)
             {
                 return null;
             }
@@ -92,6 +101,7 @@ sealed class RecordChanges(Membership membership)
             catch (IOException full) when (full.HResult == NoSpace && announcingIn != membership.Generation)
             {
                 // The sector has no block in a full file system. The other hosts rely on no announcement of this one then.
+                gapIn = membership.Generation;
             }
             await write();
             await TryAnnounceAsync(SlotChanges.NoKey);
@@ -101,6 +111,19 @@ sealed class RecordChanges(Membership membership)
             writing.Release();
         }
     }
+
+    /// <param name="earlier">Null for a host that had never joined.</param>
+    static IReadOnlySet<int>? Since(SlotChanges? earlier, SlotChanges later)
+    {
+        earlier ??= NewSeries(later.Pool, generation: 1);
+        var continues = SeriesOf(later) > 0 && SeriesOf(later) == SeriesOf(earlier);
+        return later.Since(continues ? earlier with { Epoch = later.Epoch } : earlier);
+    }
+
+    static ulong SeriesOf(SlotChanges changes) => changes.Count >> SeriesShift;
+
+    static SlotChanges NewSeries(Guid pool, ulong generation) =>
+        new(pool, generation, generation << SeriesShift, new([.. Enumerable.Repeat(SlotChanges.NoKey, SlotChanges.Capacity)]));
 
     async Task TryAnnounceAsync(int key)
     {
@@ -127,7 +150,7 @@ sealed class RecordChanges(Membership membership)
             await Area.Spm.ReadAsync(offsetBytes, sector);
             last = Parse(sector, generation);
             announcingIn = last?.Epoch ?? announcingIn;
-            last ??= new SlotChanges(Area.Superblock.Pool, generation, Count: 0, Recent: []);
+            last ??= Continue(Parse(sector, generation - 1), generation);
         }
         if (!membership.IsValid)
         {
@@ -141,6 +164,10 @@ sealed class RecordChanges(Membership membership)
         own = next;
         announcingIn = generation;
     }
+
+    /// <param name="previous">The sector of the directly preceding generation. One in between could have written unannounced.</param>
+    SlotChanges Continue(SlotChanges? previous, ulong generation) => previous is not null && SeriesOf(previous) > 0 && gapIn != generation
+        ? previous with { Epoch = generation } : NewSeries(Area.Superblock.Pool, generation);
 
     SlotChanges? Parse(ReadOnlySpan<byte> sector, ulong generation)
     {
