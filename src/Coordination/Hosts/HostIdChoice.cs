@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Coordination.Hosts;
@@ -7,6 +10,9 @@ static class HostIdChoice
 {
     /// <summary>The highest id for a node. Higher ones are reserved for offline commands.</summary>
     public const int Last = OfflineHostIds.First - 1;
+
+    /// <summary>Low ids are preferred, because every host reads the sectors up to the highest one.</summary>
+    const int SpreadPerLoss = 32;
 
     /// <param name="name">The host's name. A host named host7 gets id 7 if that is unused.</param>
     /// <param name="taken">Ids to skip, because another node acquired them first.</param>
@@ -31,6 +37,13 @@ static class HostIdChoice
             {
                 unused.Add(id);
             }
+        }
+        // Hosts that join together would all lose to each other again if each took the lowest id.
+        if (taken.Count > 0 && unused.Count > 0)
+        {
+            var hash = BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"{name} {taken.Count}")));
+            var first = (int)(hash % Math.Min(unused.Count, SpreadPerLoss * taken.Count));
+            unused = [.. unused[first..], .. unused[..first]];
         }
         var free = unused.OrderBy(id => id != NumberAtEnd(name)).FirstOrDefault(id => controlArea.TryLockHostId(id));
         return free > 0 ? free : throw Refusal.Conflict(

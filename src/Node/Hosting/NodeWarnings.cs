@@ -92,7 +92,7 @@ static class NodeWarnings
                 .Count(host => host.Id <= HostIdChoice.Last && host.Generation > 0 && !node.Membership.IsForgotten(host)) is { } used
             && VolumeWarnings.IsNear(used, HostIdChoice.Last))
         {
-            Add(ProblemCode.Node, Care, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
+            Add(ProblemCode.Node, Note, $"{used} of the pool's {HostIdChoice.Last} host ids are in use. "
                 + "'spm host forget' releases the id of a host that was removed");
         }
         if (space is { Rules.Wrong: { Count: > 0 } wrong })

@@ -20,7 +20,20 @@ public sealed class HostIdChoiceTests
         // Two that begin on one machine at once: the first has its sector locked.
         var (first, second) = (await PoolDomain.OpenAsync(lun.OpenAgain()), await PoolDomain.OpenAsync(lun.OpenAgain()));
         Assert.Equal((1, 2), (await HostIdChoice.FindAsync(first, "a", new HashSet<int>()), await HostIdChoice.FindAsync(second, "b", new HashSet<int>())));
-        Assert.Equal(4, await HostIdChoice.FindAsync(await PoolDomain.OpenAsync(lun.OpenAgain()), "c", new HashSet<int> { 3 }));
+    }
+
+    [Fact]
+    public async Task Hosts_that_have_lost_the_same_id_choose_different_ones_next()
+    {
+        List<int> chosen = [];
+        foreach (var name in "abcdefgh")
+        {
+            var domain = await PoolDomain.OpenAsync(await TestDomain.LunAsync());
+            chosen.Add(await HostIdChoice.FindAsync(domain, $"{name}", new HashSet<int> { 1 }));
+        }
+
+        Assert.All(chosen, id => Assert.InRange(id, 2, 33));
+        Assert.InRange(chosen.Distinct().Count(), 6, 8);
     }
 
     [Fact]
