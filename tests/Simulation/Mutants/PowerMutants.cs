@@ -15,7 +15,8 @@ internal static class PowerMutants
         OfProof("boots-read-last", "R59: the boots are read after the agent's report", "Spm/HostFencing.cs",
             "return await ReleaseProvenAsync(host, boots);",
             "var map = await StoredActivations.ReadAsync(term.Domain, id); "
-                + "return await ReleaseProvenAsync(host, FencedBoots.TagsOf((await FindAsync($\"{id}\")).Record!, map));"),
+                + "var newest = (await new HostRecordStore(term.Domain).ReadUpToAsync(id))[id - 1].Newest!; "
+                + "return await ReleaseProvenAsync(host, FencedBoots.TagsOf(newest, map));"),
         OfProof("stopped-host-proven", "R59: a host whose node is stopped is proven off", "Power/OffWatch.cs",
             "sector.Timestamp == 0 || ", ""),
         OfProof("level-not-witnessed", "R60: every level that answers gives a proof", "Power/LevelWitness.cs",

@@ -173,6 +173,25 @@ public sealed class PowerCutTests
         Assert.Null(DemandFor(Seconds(60)));
     }
 
+    /// <summary>The SPM's table of host ids shows a release only after its next scan, so the stop falls at several times.</summary>
+    [Fact]
+    public void R59_a_host_that_has_just_released_its_host_id_is_not_proven_off()
+    {
+        for (var delay = 0; delay < 20; delay += 4)
+        {
+            Settle(seed: 1, prepare: wrong => (wrong.Mistaken, wrong.IsOtherMachineOn) = (victim, true));
+            world.RunFor(Seconds(delay));
+            world.Network.Cuts.Add((spm.Id, victim.Id));
+            world.Controller!.IsOtherMachineOn = false;
+
+            victim.Stop();
+            world.RunUntil(_ => !victim.IsUp, Seconds(10), "the node's exit");
+            victim.Path.Cut();
+
+            Assert.Null(DemandFor(Seconds(25)));
+        }
+    }
+
     [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]
