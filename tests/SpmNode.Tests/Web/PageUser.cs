@@ -20,6 +20,8 @@ sealed class PageUser(IPage page)
     /// <summary>Replaces the content of a field.</summary>
     public async Task TypeAsync(string field, string text)
     {
+        // A key press does not wait until its field is shown.
+        await Expect(page.Locator(field).First).ToBeVisibleAsync();
         await page.Locator(field).First.PressAsync("Control+a");
         await page.Keyboard.PressAsync("Backspace");
         await page.Keyboard.TypeAsync(text);
