@@ -6,8 +6,15 @@ namespace OvirtSpm.Interop.Libvirt;
 [Trait("suite", "libvirt")]
 public sealed class TutorialTests(ITestOutputHelper output)
 {
+    /// <summary>libvirt takes a local directory for unshared storage, so this virsh adds <c>--unsafe</c> to a migration.</summary>
+    const string UnsafeVirsh = """
+        mkdir /run/unsafe
+        printf '%s\n' '#!/bin/sh' '[ "$2" != migrate ] || set -- "$@" --unsafe' "exec $(command -v virsh)"' "$@"' >/run/unsafe/virsh
+        chmod +x /run/unsafe/virsh; PATH=/run/unsafe:$PATH
+        """;
+
     [Fact]
-    public Task The_tutorial_leads_to_a_restored_backup_and_past_a_failed_host() => FollowAsync("file");
+    public Task The_tutorial_leads_to_a_restored_backup_and_a_restarted_guest() => FollowAsync("file");
 
     [Fact(Explicit = true)]
     public Task The_tutorial_works_on_a_LUN() => FollowAsync("block");
@@ -33,7 +40,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
             }
         }
         Assert.Equal("running", await pool.A.DoAsync("virsh domstate web"));
-        await pool.A.DoAsync("virsh destroy web");
+        await pool.A.DoAsync("spm guest stop web --force");
         await pool.ActiveOnlyOnAsync(null);
         await pool.A.RefusedAsync("spm disk delete web --yes", "protected");
         await pool.A.DoAsync(IdleGuest.Verify("web", 1, 2, 4));
@@ -43,8 +50,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
     async Task RunAsync(LibvirtPool pool, LibvirtHost host, Example example, bool isLun)
     {
         var command = example.Command.Replace("/dev/mapper/WWID", $"{pool.Folder}/pool").Replace("/backup", $"{pool.Folder}/backup")
-            .Replace("qemu+ssh://host2/system", $"--unsafe {pool.B.Uri} tcp://{pool.B.Address}").Replace("host2", pool.B.Name)
-            .Replace("10G", "100M").Replace("+5G", "+50M");
+            .Replace("host2", pool.B.Name).Replace("10G", "100M").Replace("+5G", "+50M");
         async Task TypeAsync(string line)
         {
             var printed = await host.DoAsync($"cd {pool.Folder}; {line}");
@@ -62,6 +68,15 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await host.JoinedAsync();
                 await host.KnowsTheSpmAsync();
                 break;
+            case ["systemctl", "restart", "spm-node"]:
+                var setting = Assert.Single(ManualSection.Blocks("tutorial.md"), block => block.StartsWith('"'));
+                await host.DoAsync($"sed -i 's/^{{/{{{setting},/' /etc/spm/node.json");
+                await host.KillAsync("node", "TERM");
+                await host.StartNodeAsync();
+                await host.JoinedAsync();
+                await pool.A.KnowsTheSpmAsync();
+                await pool.B.KnowsTheSpmAsync();
+                break;
             case ["virt-install", ..]:
                 command = command.Replace("--memory 2048 --osinfo debian11 ", "").Replace("--cloud-init ", "")
                     .Replace("virt-install --", $"{IdleGuest.Install} --");
@@ -70,24 +85,26 @@ public sealed class TutorialTests(ITestOutputHelper output)
                         + "spm guest attach web web; virsh start web");
                 await host.WatchesAsync();
                 break;
-            case ["spm", "disk", "delete", ..]:
-                await TypeAsync($"{command} --yes");
-                break;
             case ["spm", "backup", "create", ..]:
                 await TypeAsync($"{Write(1, 2)}; {command}; {Write(1, 3)}");
                 break;
-            case ["virsh", "shutdown", var guest]:
-                await TypeAsync($"virsh destroy {guest}");
+            case ["spm", "guest", "stop", _]:
+                await TypeAsync($"{command} --force");
                 await pool.ActiveOnlyOnAsync(null);
-                await pool.B.RefusedAsync("spm disk delete web >&2", "'web' on hosta", "--yes");
+                await pool.B.RefusedAsync("spm disk delete web >&2", "guest 'web' on", "--yes");
                 break;
-            case ["spm", "backup", "restore", ..] when isLun:
-                await TypeAsync($"{command}; spm guest attach web web");
+            case ["spm", "guest", "migrate", ..]:
+                await TypeAsync($"{(isLun ? "" : UnsafeVirsh)}\n{command} --transport tcp".TrimStart());
                 break;
             case ["spm", "host", "confirm-dead", var dead]:
                 await pool.B.DoAsync(Write(2, 4));
                 await pool.PowerOffSecondHostAsync();
+                await host.UntilAsync("the first host is the SPM", $"spm host list | grep '{host.Name}  *spm'");
                 await TypeAsync($"{command} --yes {dead}");
+                break;
+            case ["spm", "events", ..]:
+                await host.UntilAsync("the guest has restarted", $"{command} | grep 'was restarted'");
+                await TypeAsync(command);
                 break;
             default:
                 await TypeAsync(command);

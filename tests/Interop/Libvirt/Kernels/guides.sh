@@ -19,9 +19,9 @@ commands_of() {
 # The hosts have no terminal, SSH or KVM, and their guests have no operating system.
 adapted() {
     local small='--memory 32 --osinfo generic --virt-type qemu --machine pc --noautoconsole --nonetworks --graphics none --console none'
-    sed -E "s/ +#.*//; s/qemu\+ssh/qemu+tcp/; s/ --cloud-init//
+    sed -E "s/ +#.*//; s/^spm guest migrate .*/& --transport tcp/; s/ --cloud-init//
         s/--memory 2048 --osinfo debian11/$small --controller usb,model=none/; s/--print virt-install\)/&,bus=virtio/
-        s/^virsh shutdown/virsh destroy/; s/^spm disk delete [a-z-]+$/& --yes/" <<<"$1"
+        s/^spm guest stop .*/& --force/; s/^spm disk delete [a-z-]+$/& --yes/" <<<"$1"
 }
 
 # documented PAGE TEXT : prints the page's first command that contains the text.
@@ -44,10 +44,12 @@ watched() { await "$1" "spm guest list | grep -E '^$2 .*running'"; }
 tutorial_command() {
     local timeouts=''
     case $2 in
-        'apt '*) ;;
+        # The nodes have the tutorial's setting from their first start.
+        'apt '* | 'systemctl restart '*) ;;
         'spm init '* | 'spm join '*)
             [[ $2 == 'spm join '* ]] || timeouts='--io-timeout 10 --watchdog-timeout 0'
             on "$1" "$2 --yes --watchdog none --address 192.0.2.${1#host} $timeouts"
+            on "$1" "sed -i 's/^{/{\"restartGuests\": true,/' /etc/spm/node.json"
             on "$1" "SPM__WARMUP=false SPM__SLEEP=none spm node >>$1/node.log 2>&1 &"
             await "$1" 'curl -fs --unix-socket /run/spm/api.sock http://localhost/healthz'
             ;;
@@ -62,11 +64,7 @@ tutorial_command() {
             qemu-img resize -q models/web +5G
             write_to "$1" web 14G 1M
             ;;
-        'spm disk clone '*)
-            on "$1" "$2"
-            exports "$1" web-test web
-            ;;
-        'spm disk snapshot '* | 'spm snapshot delete '*)
+        'spm snapshot '*)
             on "$1" "$2"
             write_to "$1" web $((1000 + pattern))K 100K
             holds "$1" web
@@ -77,20 +75,20 @@ tutorial_command() {
             keep_model web web-saved
             write_to "$1" web 0 3M
             ;;
-        'virsh destroy '*)
+        'spm guest stop '*)
             on "$1" "$2"
             released "$1" web
             ;;
-        'spm backup restore '*)
+        'spm guest restore '*)
             on "$1" "$2"
             keep_model web-saved web
             ;;
-        'virsh start '*)
+        'spm guest start '*)
             on "$1" "$2"
             watched "$1" web
             holds "$1" web
             ;;
-        'virsh migrate '*)
+        'spm guest migrate '*)
             on "$1" "$2"
             watched host2 web
             write_to host2 web 5M 1M
@@ -100,6 +98,11 @@ tutorial_command() {
             power_off host2
             await "$1" "spm host list >/run/hosts; grep 'host2 .*dead' /run/hosts; grep 'host1 .*spm' /run/hosts"
             on "$1" "$2 --yes host2"
+            ;;
+        'spm events '*)
+            await "$1" "$2 | grep 'was restarted'"
+            watched "$1" web
+            holds "$1" web
             ;;
         *) on "$1" "$2" ;;
     esac
@@ -133,6 +136,12 @@ create_images() {
     qemu-img resize -q models/web 10G
     new_model db 20G
     new_model data 1G
+}
+
+clone_a_running_disk() {
+    on host1 'spm disk clone web web-test'
+    exports host1 web-test web
+    on host1 'spm disk delete web-test --yes'
 }
 
 install_a_guest_and_plug_a_disk() {
@@ -173,7 +182,7 @@ write_to_both() {
 merge_between_increments() {
     nightly_backup host1 full
     write_to_both host1
-    follow host1 disks 'spm snapshot create --guest'
+    on host1 'spm snapshot create --guest db --name nightly'
     write_to_both host1
     follow host1 disks 'spm snapshot delete db nightly'
     write_to_both host1
@@ -195,7 +204,7 @@ save_and_resume() {
 # The merges go into snapshots that host1 has taken. One of them is requested there.
 migrate_and_merge() {
     write_to_both host1
-    follow host1 libvirt 'virsh migrate'
+    on host1 'virsh migrate --live --persistent db qemu+tcp://host2/system'
     released host1 db
     released host1 data
     watched host2 db
@@ -253,7 +262,9 @@ restore_a_whole_guest() {
 main() {
     create_images
     start_hosts "$1"
-    tutorial 1 2 3 4
+    tutorial 1 2 3
+    clone_a_running_disk
+    tutorial 4
     install_a_guest_and_plug_a_disk
     back_up_by_hand
     merge_between_increments
