@@ -47,15 +47,17 @@ public sealed partial class ReferenceTests
         written.AddRange(required.Select(option => $"{option} is required"));
         Same(
             "commands, options or arguments", "the table of that group",
-            SpmVerb.All.Where(verb => !verb.IsGroup && verb.Original is null).SelectMany(Lines), written,
+            SpmVerb.All.Where(verb => !verb.IsGroup && IsShown(verb)).SelectMany(Lines), written,
             line => $"{line}{(Help(line) is { } help ? $"   (--help: {help})" : "")}");
     }
 
     [Fact]
-    public void Every_synonym_is_on_the_page_with_its_original() => Same(
-        "synonyms", "the table of synonyms",
-        SpmVerb.All.Where(verb => verb.Original is not null).Select(verb => $"{verb.Name}: {verb.Original}"),
-        ReferencePage.Rows("synonym").SelectMany(row => row.Code("synonym").Select(name => $"{name}: {row.Code("of").Single()}")));
+    public void The_manual_shows_one_spelling_of_each_command()
+    {
+        var pages = Directory.GetFiles(Clone.At("docs"), "*.md", SearchOption.AllDirectories).Append(Clone.At("README.md"));
+        var manual = string.Concat(pages.Select(File.ReadAllText));
+        Assert.All(SpmVerb.All.Where(verb => !IsShown(verb)), verb => Assert.DoesNotMatch($@"spm {verb.Name}\b", manual));
+    }
 
     [Fact]
     public void Options_described_once_for_all_commands_are_those_that_stand_in_a_row_with_others()
@@ -175,8 +177,15 @@ public sealed partial class ReferenceTests
         }
     }
 
-    /// <summary>The manual uses the synonym that suits every kind of storage.</summary>
-    static string NameOf(Option option) => option.Aliases.Contains("--domain") ? "--domain" : option.Name;
+    static bool IsShown(SpmVerb verb)
+    {
+        var original = verb.Original ?? verb.Name;
+        return verb.Name == CommandPages.Spellings.GetValueOrDefault(original, original);
+    }
+
+    /// <summary>The manual uses the synonym that suits every kind of storage, and that the commands for disks have.</summary>
+    static string NameOf(Option option) =>
+        option.Aliases.FirstOrDefault(alias => alias is "--domain" or "--to-domain" or "--name") ?? option.Name;
 
     /// <summary>HOST, [FILE…] or off|on.</summary>
     static string Placeholder(Argument argument)

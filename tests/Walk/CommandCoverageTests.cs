@@ -38,6 +38,7 @@ public sealed class CommandCoverageTests
         var reference = string.Concat(CommandPages.All.Select(File.ReadAllText));
         var unused = Regex.Matches(reference, @"\| \*\*`spm((?: [a-z][a-z-]*)+)")
             .Select(row => row.Groups[1].Value.Trim())
+            .Select(shown => CommandPages.Spellings.FirstOrDefault(pair => pair.Value == shown).Key ?? shown)
             .Where(command => !operations.Contains($"\"{command} ") && !(command.Contains(' ') && operations.Contains($"\"{command}\"")));
 
         Assert.Equal(omitted.Values.SelectMany(commands => commands).Order(), unused.Order());

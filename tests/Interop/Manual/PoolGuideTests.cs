@@ -83,7 +83,7 @@ public sealed class PoolGuideTests
         await reader.CreateGuestAsync();
         await reader.TypeAsync("spm guest register db");
         await reader.TypeAsync("spm backup create --all --auto --to /backup");
-        reader.On("spm volume export", (host, command) =>
+        reader.On("spm disk export", (host, command) =>
             reader.DoAsync(host, $"cp --sparse=always WWID SNAPSHOT; {command.Replace("DISK", "db")}"));
         reader.On("spm domain repair", async (host, command) =>
         {

@@ -9,5 +9,15 @@ static class CommandPages
         "internals/benchmarks", "reference/guests", "reference/metrics", "reference/settings", "reference/storage", "reference/README",
     ];
 
+    /// <summary>The commands that the manual describes under a synonym, each with that synonym. It shows no other synonyms.</summary>
+    public static IReadOnlyDictionary<string, string> Spellings { get; } = new Dictionary<string, string>
+    {
+        ["volume import"] = "disk import",
+        ["volume export"] = "disk export",
+        ["volume compact"] = "disk compact",
+        ["volume backup"] = "backup create",
+        ["volume restore"] = "backup restore",
+    };
+
     public static IEnumerable<string> All => Names.Select(name => Clone.At($"docs/{name}.md"));
 }
