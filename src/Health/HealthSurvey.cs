@@ -39,13 +39,13 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         var members = await TryAsync("the hosts", () => hosts.Join(pool.HostsAsync), unread) ?? pool.KnownHosts();
         progress.Members = members;
         var self = pool.Own().Status.HostId;
-        await Task.WhenAll(members.Where(host => host.HostId != self).Select(async host =>
+        await HostAnswer.ForEachAsync(members.Where(host => host.HostId != self), async host =>
         {
             if (await HostAnswer.AskAsync(pool, host, clock) is { } answer)
             {
                 progress.Answers[host.HostId] = answer;
             }
-        }));
+        }, clock);
         var answers = progress.Answers.ToDictionary();
         if (unread.Count == 0 && answers.Values.Any(answer => answer.Report is null)
             && await TryAsync("the hosts", () => heldHostIds.Join(pool.HeldHostIdsAsync), unread) is { } held)

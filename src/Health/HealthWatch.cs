@@ -4,13 +4,15 @@ namespace OvirtSpm.Health;
 
 /// <summary>Judges the pool's health periodically, for the metric, the event log and the hooks.</summary>
 /// <remarks>
-/// One host does this for the pool: the SPM or, while none answers, the host with the lowest host id among those that do. The other nodes
-/// only look at their own status.
+/// One host does this for the pool: the SPM or, while none answers, the host with the lowest host id among those that do. Only the
+/// first few live host ids on the storage can be that deputy, so that slow answers cannot make all hosts survey each other.
 /// </remarks>
 /// <param name="notify">Runs the hooks, and returns their failures.</param>
 sealed class HealthWatch(
     IPoolSource pool, Action<PoolEvent> record, Func<Announcement, Task<IReadOnlyList<string>>> notify, TimeProvider clock)
 {
+    const int Deputies = 3;
+
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
 
     readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1));
@@ -67,7 +69,11 @@ sealed class HealthWatch(
             return false;
         }
         var (self, spm) = (own.Status.HostId, own.Status.LeaderId);
-        var rivals = pool.KnownHosts().Where(HostAnswer.MayAnswer).Where(host => host.HostId != self);
+        var rivals = pool.KnownHosts().Where(HostAnswer.MayAnswer).Where(host => host.HostId != self).ToList();
+        if (rivals.Count(host => host.HostId < self && host.HostId != spm && host.Fenced != true) >= Deputies)
+        {
+            return true;
+        }
         foreach (var host in rivals.Where(host => host.HostId < self || host.HostId == spm).OrderBy(host => host.HostId))
         {
             if (await StatusOfAsync(host) is { } status && IsAble(status) && (host.HostId < self || HostReport.IsLeading(status)))

@@ -7,6 +7,10 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     /// <summary>A host or a LUN that takes longer than this counts as unresponsive.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    public const int AtOnce = 16;
+
+    static readonly TimeSpan PlaceLimit = TimeSpan.FromMilliseconds(500);
+
     /// <summary>How far the host's clock is ahead of this one's, beyond what the duration of the query explains.</summary>
     public TimeSpan ClockAhead { get; init; }
 
@@ -17,6 +21,25 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     public bool IsJoining { get; init; }
 
     public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Kind: "node", Url.Length: > 0 };
+
+    /// <summary>Queries a few hosts at a time. One that is slow to answer gives up its place, so silent ones delay little.</summary>
+    public static async Task ForEachAsync(IEnumerable<HostReply> hosts, Func<HostReply, Task> ask, TimeProvider clock)
+    {
+        List<Task> asked = [], places = [];
+        foreach (var host in hosts)
+        {
+            if (places.Count == AtOnce)
+            {
+                places.Remove(await Task.WhenAny(places));
+            }
+            asked.Add(ask(host));
+            places.Add(HoldPlaceAsync(asked[^1]));
+        }
+        await Task.WhenAll(asked);
+
+        async Task HoldPlaceAsync(Task asking) =>
+            await asking.WaitAsync(PlaceLimit, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <returns>Null for a host that is not queried, because it has no running node.</returns>
     public static async Task<HostAnswer?> AskAsync(IPoolSource pool, HostReply host, TimeProvider clock)

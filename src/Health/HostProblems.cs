@@ -28,7 +28,7 @@ static class HostProblems
             problems.Add(problem is null ? null : problem with { Hosts = [pool.NameOf(host)] });
             problems.Add(InMaintenance(host));
         }
-        return problems.OfType<ProblemReply>();
+        return SharedProblems.Fold([.. problems.OfType<ProblemReply>()]);
     }
 
     static IEnumerable<ProblemReply> WithoutHostId(PoolState pool) =>

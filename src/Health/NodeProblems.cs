@@ -46,7 +46,7 @@ static class NodeProblems
             .Select(same => Describe(same.First().warning, [.. same.Select(one => one.report)], pool));
         // The order of the codes above puts what guests suffer before its causes.
         return problems.GroupBy(problem => problem.Code).OrderBy(same => kinds.Keys.TakeWhile(code => code != same.Key).Count())
-            .SelectMany(same => Fold([.. same]));
+            .SelectMany(same => SharedProblems.Fold(Fold([.. same])));
     }
 
     /// <summary>Another problem states the same cause.</summary>

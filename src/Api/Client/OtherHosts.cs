@@ -8,18 +8,15 @@ sealed class OtherHosts(IMembers members, bool isOpen) : IOtherHosts, IAsyncDisp
 {
     readonly MemberClients clients = new(HostAnswer.Timeout, members, isOpen);
 
+    /// <remarks>The requests follow each other, so that each host costs one connection and one handshake.</remarks>
     public async Task<HostReport> AskAsync(string url)
     {
         var client = clients.At(url);
-        var (status, guests) = (client.StatusAsync(), client.GuestsAsync());
-        var (guestTasks, diskTasks) = (client.GuestTasksAsync(), client.DiskTasksAsync());
-        var (backups, runs) = (client.BackupAgesAsync(), client.BackupRunsAsync());
-        await Task.WhenAll(status, guests, guestTasks, diskTasks, backups, runs);
-        var spmTasks = (await status).Role == HostReport.Leading ? await client.TasksAsync() : [];
-        return new HostReport(await status, await guests, [.. spmTasks, .. await guestTasks, .. await diskTasks], await backups)
-        {
-            BackupRuns = await runs,
-        };
+        var status = await client.StatusAsync();
+        var guests = await client.GuestsAsync();
+        var spmTasks = status.Role == HostReport.Leading ? await client.TasksAsync() : [];
+        List<TaskReply> tasks = [.. spmTasks, .. await client.GuestTasksAsync(), .. await client.DiskTasksAsync()];
+        return new HostReport(status, guests, tasks, await client.BackupAgesAsync()) { BackupRuns = await client.BackupRunsAsync() };
     }
 
     public Task<StatusReply> StatusAsync(string url) => clients.At(url).StatusAsync();

@@ -34,8 +34,6 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
 
     static readonly EventsRequest LastEvents = new(Limit: 15);
 
-    const int AskedAtOnce = 8;
-
     readonly Lock gate = new(), drawing = new();
     readonly ConcurrentDictionary<int, HostAnswer> answers = [];
     readonly ConcurrentDictionary<int, HostLoadReply?> loads = [];
@@ -205,7 +203,7 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     {
         await drawn.Task;
         var asked = (hosts ?? []).Where(host => host.HostId != self && filter(host)).ToList();
-        await Parallel.ForEachAsync(asked, new ParallelOptions { MaxDegreeOfParallelism = AskedAtOnce, CancellationToken = CancellationToken.None }, async (host, _) =>
+        await HostAnswer.ForEachAsync(asked, async host =>
         {
             if (stop.IsCancellationRequested)
             {
@@ -219,7 +217,7 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
             }
             answers[host.HostId] = answer with { HasLeft = answer.Report is null && await HasLeftAsync(host) };
             loads[host.HostId] = answer.Report is null ? null : await pool.LoadAsync(host);
-        });
+        }, clock);
     }
 
     async Task<bool> HasLeftAsync(HostReply host) =>

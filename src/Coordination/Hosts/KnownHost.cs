@@ -6,6 +6,9 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <param name="Record">The newest valid record, of any generation; null if there is none.</param>
 sealed record KnownHost(int Id, HostView View, HostRecord? Record)
 {
+    /// <summary>From this number on, the hosts with one problem share a message.</summary>
+    public const int Many = 5;
+
     public HostState State => View.State;
 
     /// <summary>The name from the host record or the lease, or the number of a host id that was never used.</summary>
@@ -55,4 +58,12 @@ sealed record KnownHost(int Id, HostView View, HostRecord? Record)
 
     /// <summary>Formats a host id for messages, with its name if that is known.</summary>
     public static string Label(int hostId, string? name) => name is null ? $"host id {hostId}" : $"'{name}' (host id {hostId})";
+
+    /// <summary>Opens a sentence for each of a few hosts, up to its "is". Many hosts share one sentence, with "are".</summary>
+    public static List<string> Subjects(IReadOnlyList<int> hosts, Func<int, string> label) => hosts.Count < Many
+        ? [.. hosts.Select(host => $"{label(host)} is")] : [$"{Some(hosts, label)} are"];
+
+    /// <summary>Names the first of <see cref="Many"/> or more hosts, and counts the others.</summary>
+    public static string Some(IReadOnlyList<int> hosts, Func<int, string> label) =>
+        $"{string.Join(", ", hosts.Take(Many - 2).Select(label))} and {hosts.Count - (Many - 2)} more hosts";
 }
