@@ -3,16 +3,12 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
-using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.Cli;
 
 /// <summary><c>spm host …</c>: lists and manages the pool's hosts, and controls which of them is SPM.</summary>
 static class HostCommands
 {
-    /// <summary>A host that has just died must not delay the list.</summary>
-    static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(1.5);
-
     static readonly Option<string> url = CommonOptions.Url();
     static readonly Option<bool> json = CommonOptions.Json();
     static readonly Argument<string> host = new("HOST") { Description = "name or host id" };
@@ -20,47 +16,10 @@ static class HostCommands
     public static Command Create() => new("host",
         "Hosts of the pool")
     {
-        List(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(),
+        HostListVerb.Create(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(),
         EvacuateVerb.Create(),
         Forget().As("remove", "host forget"), StorageKinds.Command("host setup").In(DomainScope.Storage),
     };
-
-    static Command List()
-    {
-        var list = new Command("list", "List the hosts of the pool as a node sees them.") { url, json };
-        list.SetAction(async parsed =>
-        {
-            await using var node = At(parsed);
-            // Every address agrees with the column TLS, also a loopback address and one that a node of version 1.4.0 reports.
-            var hosts = (await node.HostsAsync())
-                .Select(h => h is { RequiresTls: true, Url: { } plain } ? h with { Url = ShownAddress.WithTls(plain) } : h).ToList();
-            var loaded = await new HostLoads(CommandContext.Create(), node.Address) { Timeout = LoadTimeout }.AddToAsync(hosts);
-            hosts = [.. loaded.Select(h => h.Load is { HasLibvirt: true } ? h : h with { Load = null })];
-            if (parsed.GetValue(json))
-            {
-                Output.WriteJson(hosts);
-                return;
-            }
-            string[] loadColumns = hosts.Exists(h => h.Load is not null) ? ["GUESTS", "USED MEMORY", "FREE MEMORY"] : [];
-            Output.WriteTable(
-                ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL", .. loadColumns],
-                hosts.Where(OfflineHostIds.IsListed).Select(h => (string[])
-                [
-                    $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", StateAndReach(h),
-                    $"{h.Generation}", $"{h.SinceSeconds:0.0} s", PreferenceText(h.Preference, h.Maintenance),
-                    h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "", .. LoadCells(h.Load).Take(loadColumns.Length),
-                ]));
-        });
-        return list.In(DomainScope.All);
-    }
-
-    static string[] LoadCells(HostLoadReply? load) =>
-        load is null ? ["–", "–", "–"] : [$"{load.Guests}", SizeText.Format(load.UsedBytes), SizeText.Format(Math.Max(0, load.FreeBytes))];
-
-    static string StateAndReach(HostReply host) =>
-        host is { Fenced: true, State: "live" or "unknown" } ? "fenced" : State(host) + (host.Reached == false ? ", unreachable" : "");
-
-    static string Tls(string? mode) => mode == "only" ? "required" : mode ?? "";
 
     static Command HandOver()
     {
@@ -215,14 +174,7 @@ static class HostCommands
     }
 
     /// <summary>Distinguishes running nodes from other holders of a host id, such as joining nodes and other programs.</summary>
-    static string State(HostReply host) => host.State is not ("live" or "unknown") ? host.State
-        : host.Kind == "joining" ? "joining"
-        : host.Kind == "left" ? "exited while joining"
-        : host.Kind == "other" ? $"{host.State}, another program"
-        : host.State == "unknown" ? "unknown until its next renewal"
-        : host.State;
-
-    static string PreferenceText(int preference, bool maintenance) =>
+    public static string PreferenceText(int preference, bool maintenance) =>
         maintenance ? "maintenance" : preference > 0 ? $"preferred ({preference})" : "–";
 
     static NodeClient At(ParseResult parsed) => CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));
