@@ -62,7 +62,7 @@ sealed class BackgroundLoops(TimeProvider clock, ILogger log)
                     Note(loop, failed);
                 }
             }
-            await Pause.ForAsync(pause(), clock, stop);
+            await Pause.UntilTickAsync(pause(), clock, stop);
         }
         reported.TryRemove(loop, out _);
     }

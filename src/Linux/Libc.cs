@@ -90,6 +90,11 @@ internal static unsafe partial class Libc
     [LibraryImport("libc")]
     public static partial int malloc_trim(nuint pad);
 
+    public const int M_ARENA_MAX = -8;
+
+    [LibraryImport("libc")]
+    public static partial int mallopt(int parameter, int value);
+
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int open(string path, int flags, int mode);
 

@@ -8,14 +8,15 @@ namespace OvirtSpm.SpmNode.Composition;
 /// </summary>
 static class IdleMemory
 {
-    const long QuietBytes = 16L << 20, GrowthBytes = 32L << 20;
+    const long QuietBytes = 16L << 20, LeastGrowthBytes = 8L << 20;
 
     /// <summary>By this time, the code that a node runs routinely has been compiled.</summary>
     static readonly TimeSpan Settled = TimeSpan.FromSeconds(25);
 
     public static Task ReleaseAsync(BackgroundLoops loops, CancellationToken stop)
     {
-        var trimmedTo = 0L;
+        WithGlibc(() => Libc.mallopt(Libc.M_ARENA_MAX, 1));
+        var limit = 0L;
         return loops.EveryAsync("memory trimming", TimeSpan.Zero, TrimIfQuietAsync, stop);
 
         async Task TrimIfQuietAsync()
@@ -23,10 +24,11 @@ static class IdleMemory
             var allocated = GC.GetTotalAllocatedBytes();
             await Task.Delay(Settled, stop);
             // A collection briefly pauses the guests' NBD requests, so it waits until the node is quiet.
-            if (trimmedTo == 0 || GC.GetTotalAllocatedBytes() - allocated < QuietBytes && Environment.WorkingSet > trimmedTo + GrowthBytes)
+            if (limit == 0 || GC.GetTotalAllocatedBytes() - allocated < QuietBytes && Environment.WorkingSet > limit)
             {
                 Trim();
-                trimmedTo = Environment.WorkingSet;
+                // The pause grows with the heap, so a node with a large one is trimmed more rarely.
+                limit = Environment.WorkingSet + Math.Max(LeastGrowthBytes, GC.GetTotalMemory(forceFullCollection: false));
             }
         }
     }
@@ -35,13 +37,18 @@ static class IdleMemory
     {
         AlignedBufferPool.Shared.Trim();
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        WithGlibc(() => Libc.malloc_trim(0));
+    }
+
+    static void WithGlibc(Func<int> call)
+    {
         try
         {
-            Libc.malloc_trim(0);
+            call();
         }
         catch (EntryPointNotFoundException)
         {
-            // malloc_trim is specific to glibc; other C libraries release memory by themselves.
+            // Other C libraries have no arena for each thread, and release memory by themselves.
         }
     }
 }
