@@ -93,8 +93,7 @@ static class Site
         AwaitMesh(user.Pool);
     }
 
-    /// <summary>Without this check, the hosts could do all their work over HTTP.</summary>
-    static void AwaitMesh(Pool pool) => Retry.Run("all hosts reach each other through Akka", () =>
+    static void AwaitMesh(Pool pool) => Retry.Run("all hosts reach each other", () =>
     {
         foreach (var host in pool.Hosts)
         {

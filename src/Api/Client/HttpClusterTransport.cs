@@ -32,12 +32,8 @@ sealed class HttpClusterTransport(TimeSpan timeout, NodeAddress? self = null, IM
     }
 
     /// <summary>R32: whether a host can send its requests to this one, the SPM. A firewall may block only that direction.</summary>
-    public async Task<bool> IsReachedFromAsync(string? url)
+    public async Task<bool> IsReachedFromAsync(string url)
     {
-        if (url is null || !await NodeSocket.AcceptsAsync(url))
-        {
-            return false;
-        }
         try
         {
             return (await At(url, isRequest: false).ReachSpmAsync()).Reached;

@@ -1,17 +1,11 @@
-using System.Buffers;
-
 namespace OvirtSpm.Coordination.Hosts;
 
 /// <summary>The host records on the LUN. Each host writes its own and reads all.</summary>
 sealed class HostRecordStore(IControlArea controlArea)
 {
-    readonly Lock gate = new();
-
-    /// <summary>Caches both regions and their parsed records, so that unchanged sectors are not parsed again.</summary>
-    readonly byte[] lastFirst = new byte[controlArea.Layout.HostRecordBytes];
-    readonly byte[] lastSecond = new byte[controlArea.Layout.HostRecordBytes];
-    readonly HostRecordPair?[] lastPairs = new HostRecordPair?[SpmLayout.Hosts];
-    HostRecordPair[] lastAnswer = [];
+    readonly RecordTable<HostRecordPair> table = new(
+        controlArea.Layout.SectorSize, controlArea.Layout.HostRecordsFirst.OffsetBytes, controlArea.Layout.HostRecordsSecond.OffsetBytes,
+        (first, second, host) => HostRecordPair.Read(first, second, controlArea.Superblock.Pool, host));
 
     /// <summary>Writes this host's record without touching the newest valid copy, so that a torn write loses nothing.</summary>
     public async Task PublishAsync(Func<ulong, HostRecord> recordWithSequence, int hostId)
@@ -40,50 +34,5 @@ sealed class HostRecordStore(IControlArea controlArea)
     public Task<HostRecordPair[]> ReadAllAsync() => ReadUpToAsync(SpmLayout.Hosts);
 
     /// <summary>Like <see cref="ReadAllAsync"/>, but returns cached records for the ids above <paramref name="highestHost"/>.</summary>
-    public async Task<HostRecordPair[]> ReadUpToAsync(int highestHost)
-    {
-        // This runs frequently and may read hundreds of kilobytes, so use a pooled buffer.
-        var bytes = highestHost * controlArea.Layout.SectorSize;
-        var buffer = ArrayPool<byte>.Shared.Rent(2 * bytes);
-        var (first, second) = (buffer.AsMemory(0, bytes), buffer.AsMemory(bytes, bytes));
-        await controlArea.Spm.ReadAsync(controlArea.Layout.HostRecordsFirst.OffsetBytes, first);
-        await controlArea.Spm.ReadAsync(controlArea.Layout.HostRecordsSecond.OffsetBytes, second);
-        var pairs = Parse(first.Span, second.Span);
-        // Return the buffer only on success: after a timeout, the device may still write to it.
-        ArrayPool<byte>.Shared.Return(buffer);
-        return pairs;
-    }
-
-    HostRecordPair[] Parse(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
-    {
-        lock (gate)
-        {
-            var (size, changed) = (controlArea.Layout.SectorSize, false);
-            for (var i = 0; i < SpmLayout.Hosts; i++)
-            {
-                var (at, isRead) = (i * size, (i + 1) * size <= first.Length);
-                if (isRead && Changed(first.Slice(at, size), lastFirst.AsSpan(at, size)) | Changed(second.Slice(at, size), lastSecond.AsSpan(at, size)))
-                {
-                    lastPairs[i] = null;
-                }
-                if (lastPairs[i] is null)
-                {
-                    lastPairs[i] = HostRecordPair.Read(
-                        lastFirst.AsSpan(at, size), lastSecond.AsSpan(at, size), controlArea.Superblock.Pool, i + 1);
-                    changed = true;
-                }
-            }
-            return lastAnswer = changed ? [.. lastPairs!] : lastAnswer;
-        }
-    }
-
-    static bool Changed(ReadOnlySpan<byte> now, Span<byte> last)
-    {
-        if (now.SequenceEqual(last))
-        {
-            return false;
-        }
-        now.CopyTo(last);
-        return true;
-    }
+    public Task<HostRecordPair[]> ReadUpToAsync(int highestHost) => table.ReadUpToAsync(controlArea.Spm, highestHost);
 }

@@ -3,6 +3,9 @@ namespace OvirtSpm.Coordination.Hosts;
 /// <summary>The member records on the LUN. Each host writes its own while it holds its host id, and reads all.</summary>
 sealed class MemberRecordStore(IControlArea controlArea)
 {
+    readonly RecordTable<RecordCopies<MemberRecord>> table = new(
+        controlArea.Layout.SectorSize, 0, SpmLayout.MemberRecords.SizeBytes / 2,
+        (first, second, host) => Parse(first, second, controlArea.Superblock.Pool, host));
     ILeaseArea? area;
 
     /// <summary>Polls and lookups of unknown keys read through a separate handle, so that they cannot delay a lease renewal.</summary>
@@ -56,23 +59,16 @@ sealed class MemberRecordStore(IControlArea controlArea)
         var (first, second) = (new byte[controlArea.Layout.SectorSize], new byte[controlArea.Layout.SectorSize]);
         await controlArea.Spm.ReadAsync(controlArea.Layout.MemberRecordOffsetBytes(host, 0), first);
         await controlArea.Spm.ReadAsync(controlArea.Layout.MemberRecordOffsetBytes(host, 1), second);
-        return Parse(first, second, host);
+        return Parse(first, second, controlArea.Superblock.Pool, host);
     }
 
-    /// <returns>The records of host ids 1 to <paramref name="highestHost"/>. Host h is at index h − 1.</returns>
-    public async Task<RecordCopies<MemberRecord>[]> ReadUpToAsync(int highestHost)
-    {
-        var size = controlArea.Layout.SectorSize;
-        var (first, second) = (new byte[highestHost * size], new byte[highestHost * size]);
-        await Area.ReadAsync(0, first);
-        await Area.ReadAsync(SpmLayout.MemberRecords.SizeBytes / 2, second);
-        return [.. Enumerable.Range(0, highestHost).Select(i => Parse(first.AsSpan(i * size, size), second.AsSpan(i * size, size), i + 1))];
-    }
+    /// <inheritdoc cref="RecordTable{T}.ReadUpToAsync"/>
+    public Task<RecordCopies<MemberRecord>[]> ReadUpToAsync(int highestHost) => table.ReadUpToAsync(Area, highestHost);
 
-    RecordCopies<MemberRecord> Parse(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, int host)
+    static RecordCopies<MemberRecord> Parse(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second, Guid pool, int host)
     {
-        MemberRecord.TryParse(first, controlArea.Superblock.Pool, host, out var one);
-        MemberRecord.TryParse(second, controlArea.Superblock.Pool, host, out var other);
+        MemberRecord.TryParse(first, pool, host, out var one);
+        MemberRecord.TryParse(second, pool, host, out var other);
         return new RecordCopies<MemberRecord>(one, other);
     }
 }

@@ -150,7 +150,7 @@ sealed class NodeService : INodeService
                 : unchanged > ControlArea.Timing.JoinFree + ControlArea.Timing.IoTimeout ? "left" : "joining",
             reached, node.Messages?.TlsOf(id, generation))
         {
-            Fenced = reached != true && record is not null && node.Volumes.Layers.IsFenced(record) ? true : null,
+            Fenced = node.Messages?.HasJustAnswered(id) != true && record is not null && node.Volumes.Layers.IsFenced(record) ? true : null,
         };
     }
 

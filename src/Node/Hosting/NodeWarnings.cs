@@ -54,13 +54,7 @@ static class NodeWarnings
         {
             Add(ProblemCode.Node, Bad, $"{state}; until then, running guests are served, but attaching a disk can fail");
         }
-        foreach (var (host, _) in (node.Messages?.Reaches ?? new Dictionary<int, bool>()).Where(host => !host.Value))
-        {
-            var name = node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null;
-            var text = $"{KnownHost.Label(host, name)} holds its host id, but this host cannot reach it over the network: "
-                + "check its power, and the network between the two";
-            warnings.Add(new WarningReply(Care, text) { Code = ProblemCode.Unreachable, HostId = host });
-        }
+        warnings.AddRange(Unreached(node));
         Add(ProblemCode.Node, Care, node.Messages?.Problem);
         warnings.AddRange(starved);
         Add(ProblemCode.Unreachable, Bad, starved.Count == 0 ? node.Leader.Search.Problem(node.SpmRole?.Leader) : null);
@@ -116,4 +110,24 @@ static class NodeWarnings
     static string MergeAdvice(WatchGuestRequest guest, string? overlay) => LibvirtAddress.DomainOf(guest.Qmp) is null
         ? "QEMU's block-commit, with that volume as its base-node"
         : Advice.MergeExternalSnapshot(guest.Name, overlay);
+
+    static List<WarningReply> Unreached(HostNode node)
+    {
+        const string Advice = "over the network: check";
+        var hosts = node.Messages?.Reaches.Where(host => !host.Value).Select(host => host.Key).Order().ToList() ?? [];
+        if (hosts.Count >= KnownHost.Many)
+        {
+            var text = $"{KnownHost.Some(hosts, Label)} hold their host ids, but this host cannot reach them {Advice} their power, and "
+                + "the network between the hosts";
+            return [new WarningReply(Care, text) { Code = ProblemCode.Unreachable }];
+        }
+        return hosts.ConvertAll(host => new WarningReply(
+            Care, $"{Label(host)} holds its host id, but this host cannot reach it {Advice} its power, and the network between the two")
+        {
+            Code = ProblemCode.Unreachable, HostId = host,
+        });
+
+        string Label(int host) => KnownHost.Label(
+            host, node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null);
+    }
 }

@@ -18,11 +18,8 @@ interface IMeshDirectory
     /// <summary>Finds a peer by the API address in its host record.</summary>
     Peer? At(string url);
 
-    /// <summary>The other live hosts that have published a messaging address.</summary>
-    IReadOnlyList<Peer> Others { get; }
-
-    /// <summary>The other hosts that may be alive, and last reported reaching enough hosts for <see cref="MeshStep.LargeMesh"/>.</summary>
-    IReadOnlyList<Peer> InLargeMesh => [];
+    /// <summary>This host is one of the <see cref="MeshStep.CoreHosts"/>.</summary>
+    bool IsInCore => true;
 
     /// <summary>True if the generation has ended: its host id was released, proven dead, or acquired again.</summary>
     bool IsOver(HostGeneration generation);

@@ -40,20 +40,26 @@ sealed class MemberDirectory(
         _ => null,
     };
 
-    public IReadOnlyList<Peer> Others =>
-    [
-        .. (membership.Keeper?.Hosts.Snapshot() ?? []).Where(host => host.Id != membership.Identity.HostId && host.State == HostState.Live)
-            .Select(host => Find(new HostGeneration(host.Id, host.Generation))).OfType<Peer>(),
-    ];
+    public bool IsInCore =>
+        known.Take(membership.Identity.HostId - 1).Count(copies => copies.Newest is { IsClosed: false }) < MeshStep.CoreHosts;
 
-    public IReadOnlyList<Peer> InLargeMesh =>
-    [
-        // A node that has just started has seen no renewals, so the state of the others is unknown.
-        .. (membership.Keeper?.Hosts.Snapshot() ?? [])
-            .Where(host => host.Id != membership.Identity.HostId && host.State is HostState.Live or HostState.Unknown)
-            .Select(host => new HostGeneration(host.Id, host.Generation))
-            .Where(host => RecordOf(host)?.Reached >= MeshStep.LargeMesh - 1).Select(Find).OfType<Peer>(),
-    ];
+    public Candidate Own => new(membership.Identity.HostId, membership.Preferences.Preference, !membership.Preferences.Maintenance);
+
+    /// <summary>The records of the other live hosts whose API address this host can use.</summary>
+    public List<(HostRecord Host, MemberRecord Member)> Others()
+    {
+        List<(HostRecord, MemberRecord)> others = [];
+        foreach (var host in membership.Keeper?.Hosts.Snapshot() ?? [])
+        {
+            if (host.Id != membership.Identity.HostId && host.State == HostState.Live
+                && RecordOf(new HostGeneration(host.Id, host.Generation)) is { IsClosed: false } member
+                && membership.RecordOf(host.Id, host.Generation) is { Url.Length: > 0 } record && IsUsableFromHere(member, record.Url))
+            {
+                others.Add((record, member));
+            }
+        }
+        return others;
+    }
 
     /// <summary>Whether this host supports TLS, and whether it requires TLS from other machines.</summary>
     public (bool IsSpoken, bool IsNeeded) Tls => (speaksTls, speaksTls && refusesPlain);
@@ -69,13 +75,8 @@ sealed class MemberDirectory(
     public string DisplayName(int host) =>
         KnownHost.Label(host, membership.Keeper?.Hosts.Find(host) is { } seen ? membership.RecordOf(host, seen.Generation)?.Name : null);
 
-    /// <summary>A host's API address; null if its host record has not been read.</summary>
-    public string? UrlOf(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Url;
-
     /// <summary>Reads from the storage whether a host has released its host id.</summary>
     public async Task<bool> HasLeftAsync(int host) => membership.Keeper is { } keeper && await keeper.PeekAsync(host) is { Timestamp: 0 };
-
-    public bool MayLead(HostGeneration generation) => membership.RecordOf(generation.Host, generation.Generation)?.Maintenance == false;
 
     public Peer? Find(HostGeneration generation) =>
         // Another machine's loopback address leads back here.
@@ -260,8 +261,7 @@ sealed class MemberDirectory(
     {
         // Yield first: the caller may hold a lock, and the first read blocks to open the device.
         await Task.Yield();
-        var read = await store.ReadUpToAsync(highest);
-        known = [.. read, .. known.Skip(highest)];
+        known = await store.ReadUpToAsync(highest);
     }
 
     /// <summary>Finds the host that has a key. Closed records and generations that have ended do not count.</summary>

@@ -17,9 +17,8 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     volatile MeshSystem? system;
     Peer? asked;
-    bool hasFounded;
+    bool hasFounded, hasLedMany;
     TimeSpan? strayedSince;
-    (HostGeneration Spm, TimeSpan Since)? lost;
     Downing downing = new();
     TimeSpan pause, nextBegin, began;
     int port = settings.Port;
@@ -69,9 +68,13 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
                 log.Info($"host messaging is restarting: {why}");
                 await EndAsync(now);
                 return Now >= nextBegin && await BeginAsync(self, node);
-            case MeshStep.Stay when now.Place == MeshPlace.Inside && strayedSince is null && Now - began > LongestPause:
+            case MeshStep.Stay when strayedSince is null && Now - began > LongestPause:
                 pause = TimeSpan.Zero;
                 break;
+        }
+        if (directory.Spm is { } spm && spm != self && directory.Find(spm) is { } peer)
+        {
+            now.KeepLink(peer, isCutOff: hasFailedProbe(spm.Host));
         }
         return false;
     }
@@ -87,30 +90,40 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     {
         var (place, spm) = (now.Place, directory.Spm);
         var peer = spm is { } there && there != self ? directory.Find(there) : null;
-        var members = now.Members;
-        var isStray = place == MeshPlace.Inside && peer is not null && !members.Contains(peer.HostGeneration);
-        var leadsOutside = place == MeshPlace.Outside && spm == self;
-        strayedSince = isStray || leadsOutside ? strayedSince ?? Now : null;
-        return new MeshState(self, spm, peer, place, asked, hasFounded, Now - strayedSince)
+        hasLedMany |= spm == self && now.Links > MeshStep.CoreHosts;
+        var why = peer is null ? null : WhyStray(now, peer.HostGeneration, hasFailedProbe);
+        strayedSince = why is null ? null : strayedSince ?? Now;
+        return new MeshState(self, spm, peer, place, asked, hasFounded, why is null ? null : (why, Now - strayedSince!.Value))
         {
-            Members = members.Count, InLargeMesh = leadsOutside ? directory.InLargeMesh : [],
-            Loss = place == MeshPlace.Inside && peer is not null ? LossOf(now, peer.HostGeneration, hasFailedProbe) : null,
+            IsInCore = directory.IsInCore,
         };
     }
 
-    SpmLoss? LossOf(MeshSystem now, HostGeneration spm, Func<int, bool> hasFailedProbe)
+    string? WhyStray(MeshSystem now, HostGeneration spm, Func<int, bool> hasFailedProbe)
     {
-        var (isReached, isOwnTrial) = now.Others.GetValueOrDefault(spm);
-        var isCutOff = hasFailedProbe(spm.Host);
-        // Gossip alone is not enough: one member with a broken link would make all others restart.
-        if (isReached || !(isOwnTrial || isCutOff || now.WasRefused))
+        // A restart cannot mend the network, and the successor of a dead SPM may be in this mesh.
+        if (hasFailedProbe(spm.Host))
         {
-            lost = null;
             return null;
         }
-        lost = lost?.Spm == spm ? lost : (spm, Now);
-        var lasted = Now - lost.Value.Since;
-        return new SpmLoss(lasted, now.WasRefused, isCutOff, directory.HasRenewedWithin(spm, lasted));
+        if (now.WasRefused)
+        {
+            return "the other hosts have removed this host while it was cut off";
+        }
+        // Akka never closes an idle connection, so each former SPM would keep one to every host.
+        if (hasLedMany || (now.Place == MeshPlace.Inside && !directory.IsInCore))
+        {
+            return "this host no longer needs its connections to the other hosts";
+        }
+        if (now.Place != MeshPlace.Inside)
+        {
+            return null;
+        }
+        if (!now.Members.Contains(spm))
+        {
+            return "the SPM is in another mesh";
+        }
+        return now.Misses(spm) ? "the SPM is running, but its messages do not arrive" : null;
     }
 
     /// <exception cref="IOException">No port could be bound. A later step retries.</exception>
@@ -144,7 +157,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     async Task EndAsync(MeshSystem former, bool leaves = true)
     {
         system = null;
-        (asked, hasFounded, strayedSince, lost, downing) = (null, false, null, null, new Downing());
+        (asked, hasFounded, hasLedMany, strayedSince, downing) = (null, false, false, null, new Downing());
         await former.EndAsync(leaves);
     }
 }

@@ -18,10 +18,10 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
     static readonly string assembly = typeof(MeshSettings).Assembly.GetName().Name!;
 
     /// <remarks>
-    /// A dead connection is dropped after 20 s instead of two minutes, because TCP's backoff would delay recovery from a partition. Address
-    /// reuse is off, because .NET also sets SO_REUSEPORT, which lets two nodes bind one port; a restart works without it. Scheduler ticks
-    /// are 100 ms, because they dominate an idle node's CPU time. The adapter's type name must not contain a space, or Akka keeps the
-    /// quotes around it.
+    /// A dead connection is dropped after 30 s instead of two minutes, because TCP's backoff would delay recovery from a partition. Address
+    /// reuse is off, because .NET also sets SO_REUSEPORT, which lets two nodes bind one port; a restart works without it. Ticks, heartbeats
+    /// and gossip are slow, because they would dominate an idle node's CPU time, and no request waits for them. The adapter's type name
+    /// must not contain a space, or Akka keeps the quotes around it.
     /// </remarks>
     public Config Configuration(HostGeneration generation) => ConfigurationFactory.ParseString($$"""
         akka.loglevel = WARNING
@@ -34,7 +34,7 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.coordinated-shutdown.exit-clr = off
         akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
         akka.coordinated-shutdown.run-by-actor-system-terminate = off
-        akka.scheduler.tick-duration = 100 ms
+        akka.scheduler.tick-duration = 500 ms
         akka.actor.default-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
         akka.actor.internal-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
         akka.remote.default-remote-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
@@ -45,7 +45,12 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.actor.serialization-identifiers { "{{typeof(NoForeignTypes).FullName}}, {{assembly}}" = 1 }
         akka.remote.untrusted-mode = on
         akka.remote.trusted-selection-paths = ["/user/node", "/system/cluster/core/daemon", "/system/cluster/heartbeatReceiver"]
-        akka.remote.transport-failure-detector.acceptable-heartbeat-pause = 20 s
+        akka.remote.transport-failure-detector { heartbeat-interval = 10 s, acceptable-heartbeat-pause = 20 s }
+        akka.remote.watch-failure-detector { heartbeat-interval = 30 s, unreachable-nodes-reaper-interval = 30 s }
+        akka.remote.resend-interval = 30 s
+        akka.remote.system-message-ack-piggyback-timeout = 5 s
+        akka.remote.dot-netty.tcp.server-socket-worker-pool { pool-size-min = 1, pool-size-max = 1 }
+        akka.remote.dot-netty.tcp.client-socket-worker-pool { pool-size-min = 1, pool-size-max = 1 }
         akka.remote.log-remote-lifecycle-events = off
         akka.remote.handshake-timeout = {{MeshAdmission.HandshakeSeconds}} s
         akka.remote.adapters.admission = "{{typeof(MeshAdmission).FullName}},{{assembly}}"
@@ -63,6 +68,10 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.cluster.allow-weakly-up-members = 1 s
         akka.cluster.log-info = off
         akka.cluster.roles = ["{{generation.Role}}"]
-        akka.cluster.scheduler.tick-duration = 100 ms
+        akka.cluster.scheduler.tick-duration = 500 ms
+        akka.cluster { gossip-interval = 5 s, leader-actions-interval = 5 s, unreachable-nodes-reaper-interval = 5 s }
+        akka.cluster.gossip-time-to-live = 10 s
+        akka.cluster.failure-detector { heartbeat-interval = 5 s, acceptable-heartbeat-pause = 10 s, expected-response-after = 5 s }
+        akka.cluster.failure-detector.monitored-by-nr-of-members = {{MeshStep.CoreHosts}}
         """);
 }

@@ -14,12 +14,16 @@ sealed class MeshSystem : IAsyncDisposable
 
     static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long Akka drops messages to an address that has failed (<c>retry-gate-closed-for</c>).</summary>
+    static readonly TimeSpan GreetingTimeout = TimeSpan.FromSeconds(5);
+
     static MeshSystem() => BufferPool.KeepSmall();
 
     readonly ActorSystem system;
     readonly Akka.Cluster.Cluster cluster;
     readonly PeerLinks links;
     bool wasInside;
+    (Peer? To, Task Task) greeting = (null, Task.CompletedTask);
 
     MeshSystem(ActorSystem system, HostGeneration generation)
     {
@@ -44,25 +48,8 @@ sealed class MeshSystem : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// The other members: whether each is reachable, and whether that is known from this host's own heartbeats rather than gossip.
-    /// </summary>
-    public IReadOnlyDictionary<HostGeneration, (bool IsReached, bool IsOwnTrial)> Others
-    {
-        get
-        {
-            var now = cluster.State;
-            var others = new Dictionary<HostGeneration, (bool, bool)>();
-            foreach (var member in now.Members)
-            {
-                if (HostGeneration.Of(member.Roles) is { } generation && generation != HostGeneration)
-                {
-                    others[generation] = (IsReached(member, now), cluster.FailureDetector.IsMonitoring(member.Address));
-                }
-            }
-            return others;
-        }
-    }
+    /// <summary>The number of hosts to which a connection is open.</summary>
+    public int Links => links.Count;
 
     /// <summary>A member that is on its way out does not count, because its host may already have another actor system.</summary>
     public IReadOnlySet<HostGeneration> Members => GenerationsOf(cluster.State.Members.Where(member => !IsLeaving(member)));
@@ -127,14 +114,28 @@ sealed class MeshSystem : IAsyncDisposable
     /// <summary>Starts joining a member's mesh. Akka retries until it succeeds.</summary>
     public void Join(Peer member) => cluster.JoinSeedNodes([AddressOf(member)]);
 
+    /// <summary>Whether a member has stopped answering this host's own heartbeats. Gossip may come from a broken link elsewhere.</summary>
+    public bool Misses(HostGeneration host) => cluster.State.Members.Any(member =>
+        HostGeneration.Of(member.Roles) == host && !cluster.FailureDetector.IsAvailable(member.Address));
+
     /// <summary>
-    /// True if the peer is a reachable member. Without this check, every request through a firewall that drops packets would time out.
+    /// True if a connection to the peer is open. Without this check, every request through a firewall that drops packets would time out.
     /// </summary>
-    public bool Reaches(Peer peer)
+    public bool Reaches(Peer peer) => links.IsOpen(AddressOf(peer));
+
+    /// <summary>Opens the connection to the SPM before a guest needs it, and gives it up when the SPM fails a probe.</summary>
+    /// <remarks>The greeting is an extend for a nonexistent volume, so that the code path is also JIT-compiled in advance.</remarks>
+    public void KeepLink(Peer spm, bool isCutOff)
     {
-        var (now, address) = (cluster.State, AddressOf(peer));
-        return !links.IsLost(address) && now.Members.Any(member =>
-            member.Address.Equals(address) && HostGeneration.Of(member.Roles) == peer.HostGeneration && IsReached(member, now));
+        var address = AddressOf(spm);
+        if (isCutOff)
+        {
+            links.Lose(address);
+        }
+        else if (greeting.To != spm || (greeting.Task.IsCompleted && !links.IsOpen(address)))
+        {
+            greeting = (spm, GreetAsync(spm).NoteDefects("greeting the SPM"));
+        }
     }
 
     /// <returns>Null if the peer is unreachable or does not reply in time.</returns>
@@ -180,9 +181,19 @@ sealed class MeshSystem : IAsyncDisposable
         await system.Terminate();
     }
 
-    /// <summary>Uses this host's own heartbeats for the members that it monitors, and gossip for the others.</summary>
-    bool IsReached(Member member, ClusterEvent.CurrentClusterState now) =>
-        cluster.FailureDetector.IsMonitoring(member.Address) ? cluster.FailureDetector.IsAvailable(member.Address) : !now.Unreachable.Contains(member);
+    async Task GreetAsync(Peer peer)
+    {
+        var request = new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" };
+        try
+        {
+            await EndpointOf(peer).Ask<object>(new ExtendMessage(request), GreetingTimeout);
+            links.Open(AddressOf(peer));
+        }
+        catch (Exception silent) when (silent is AskTimeoutException or OperationCanceledException)
+        {
+            links.Lose(AddressOf(peer));
+        }
+    }
 
     static bool IsLeaving(Member member) => member.Status is MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down;
 

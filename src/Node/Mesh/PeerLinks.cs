@@ -4,18 +4,15 @@ using Akka.Remote;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>Tracks the hosts that messages currently cannot reach.</summary>
+/// <summary>Tracks the hosts that messages currently reach.</summary>
 /// <remarks>
 /// When a connection fails, Akka does not fail the pending requests, and silently drops new ones for a few seconds. It reports the failure
 /// only on its event stream.
 /// </remarks>
 sealed class PeerLinks
 {
-    /// <summary>How long Akka drops messages to an address that has failed (<c>retry-gate-closed-for</c>).</summary>
-    static readonly TimeSpan Gate = TimeSpan.FromSeconds(5);
-
     readonly ConcurrentDictionary<(Address Address, CancellationTokenSource Waiting), byte> waiting = [];
-    readonly ConcurrentDictionary<Address, long> lostAt = [];
+    readonly ConcurrentDictionary<Address, byte> open = [];
     volatile bool wasRefused;
 
     public PeerLinks(ActorSystem system)
@@ -29,7 +26,11 @@ sealed class PeerLinks
     /// <summary>Some host has quarantined this actor system.</summary>
     public bool WasRefused => wasRefused;
 
-    public bool IsLost(Address address) => lostAt.TryGetValue(address, out var at) && Environment.TickCount64 - at < Gate.TotalMilliseconds;
+    public int Count => open.Count;
+
+    public bool IsOpen(Address address) => open.ContainsKey(address);
+
+    public void Open(Address address) => open[address] = 0;
 
     /// <summary>Cancels <paramref name="lost"/> if the connection fails before the result is disposed.</summary>
     public IDisposable Watch(Address address, CancellationTokenSource lost)
@@ -41,7 +42,7 @@ sealed class PeerLinks
     /// <summary>Marks an address as failed and cancels its pending requests. New requests use HTTP immediately.</summary>
     public void Lose(Address address)
     {
-        lostAt[address] = Environment.TickCount64;
+        open.TryRemove(address, out _);
         foreach (var (to, lost) in waiting.Keys)
         {
             if (to.Equals(address))
@@ -81,7 +82,7 @@ sealed class PeerLinks
     {
         public Listener(PeerLinks links)
         {
-            Receive<AssociatedEvent>(made => links.lostAt.TryRemove(made.RemoteAddress, out _));
+            Receive<AssociatedEvent>(made => links.Open(made.RemoteAddress));
             Receive<AssociationErrorEvent>(failed => links.Lose(failed.RemoteAddress));
             Receive<DisassociatedEvent>(ended => links.Lose(ended.RemoteAddress));
             Receive<QuarantinedEvent>(refused => links.Lose(refused.Address));

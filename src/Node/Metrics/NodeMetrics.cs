@@ -91,9 +91,9 @@ public sealed class NodeMetrics : IDisposable
             "Watched guests that QEMU has paused on a storage error.", now => now.GuestsOnStorageError);
         Gauge("spm_guests_paused", null, "Watched guests that are paused for lack of space or on an I/O error.", now => now.GuestsPaused);
         Gauge("spm_peers_reached", null,
-            "Hosts reachable from this host over the network; absent without host messaging.", now => now.PeersReached);
+            "Other live hosts that have not failed a probe of this host; absent without a host id.", now => now.PeersReached);
         Gauge("spm_peers_unreachable", null, "Hosts that are alive on the LUN but unreachable from this host over the network; "
-            + "absent without host messaging.", now => now.PeersUnreachable);
+            + "absent without a host id.", now => now.PeersUnreachable);
         Gauge("spm_watchdog_unsafe", null, "1 without a watchdog: a write already queued may land after the deadline.", now => now.WatchdogUnsafe ? 1 : 0);
         Gauge("spm_watchdog_timeout_seconds", "s", "The domain's watchdog timeout; 0 if it does without watchdogs.",
             now => now.WatchdogTimeoutSeconds);

@@ -20,13 +20,37 @@ static class ElectionDelay
     /// The highest preference of the other live hosts that are not in maintenance; 0 if there are none.
     /// </param>
     /// <param name="sick">This host has slow storage, or is isolated on the network (R32).</param>
+    /// <param name="rank">See <see cref="Candidate.RankAmong"/>.</param>
     /// <returns>Null if this host must not compete.</returns>
     public static TimeSpan? Wait(int self, ulong version, HandOverNotice? notice, HostPreferences preferences, TimeSpan deference,
-        int highestPreference, bool sick) =>
-        preferences.Maintenance ? null
-        : notice is { Successor: var named } && notice.Epoch == version && named == self ? TimeSpan.Zero
-        : sick ? SickWait
-        : notice is { Stage: not HandOverStage.Taken } && notice.Epoch == version ? HeadStart
-        : preferences.Preference < highestPreference ? deference
-        : TimeSpan.Zero;
+        int highestPreference, bool sick, int rank = 0)
+    {
+        if (preferences.Maintenance)
+        {
+            return null;
+        }
+        var isAnnounced = notice?.Epoch == version;
+        if (isAnnounced && notice!.Successor == self)
+        {
+            return TimeSpan.Zero;
+        }
+        if (sick)
+        {
+            return SickWait;
+        }
+        if (isAnnounced && notice!.Stage != HandOverStage.Taken)
+        {
+            return HeadStart + TurnOf(rank);
+        }
+        return TurnOf(rank) + (preferences.Preference < highestPreference ? deference : TimeSpan.Zero);
+    }
+
+    /// <summary>Each ballot reads the whole lease, so only a few hosts of a large pool start at once.</summary>
+    static TimeSpan TurnOf(int rank) => TimeSpan.FromSeconds(rank switch
+    {
+        < 4 => 0,
+        < Reachability.Surveyors => 2,
+        < 64 => 4,
+        _ => 5,
+    });
 }

@@ -1,21 +1,5 @@
 namespace OvirtSpm.Node.Roles;
 
-/// <summary>What messaging suggests about another host. Akka sends heartbeats to about nine hosts, and gossips about the rest.</summary>
-enum HostHint
-{
-    /// <summary>It answers this host's heartbeats.</summary>
-    Answering,
-
-    /// <summary>It is outside this host's sample, and no gossip speaks against it.</summary>
-    Unsuspected,
-
-    /// <summary>Gossip calls it unreachable, or it is not a member of this host's mesh.</summary>
-    Doubted,
-
-    /// <summary>It no longer answers this host's heartbeats.</summary>
-    Missed,
-}
-
 enum ProbeResult
 {
     Reached,
@@ -26,22 +10,25 @@ enum ProbeResult
     Failed,
 }
 
-/// <summary>R32: decides by direct probes which hosts this one reaches. Hints only start probes, so a healthy pool makes none.</summary>
+/// <summary>R32: schedules the probes of some hosts, and keeps their results.</summary>
 /// <remarks>
-/// A probe that is not answered at once starts one for every host, because a sample may show only a part of a split. While nothing changes,
-/// only the SPM keeps probing all suspects. The other hosts take a few at a time, or the pool's probes would grow with its size squared.
+/// While all answer, they are probed in turn at a fixed rate. A probe that is not answered at once starts one for every host, because it
+/// may be the first sign of a split. While a split lasts, only the SPM keeps probing the whole other side.
 /// </remarks>
 /// <param name="probe">Connects to a host's API port. If the flag is set, that host must also connect back.</param>
 sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
 {
-    /// <summary>How many probes a host other than the SPM starts in one step, apart from those that a change calls for.</summary>
-    const int RoutineProbesPerStep = 2;
+    /// <summary>The shortest interval for a host that answers.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
-    static readonly TimeSpan MissedInterval = TimeSpan.FromSeconds(2), DoubtedInterval = TimeSpan.FromSeconds(5);
+    static readonly TimeSpan FailedInterval = TimeSpan.FromSeconds(2), FollowerPace = TimeSpan.FromSeconds(1);
+
+    /// <summary>How many probes one step starts in turn: on the SPM of the hosts that answer, and elsewhere of those that do not.</summary>
+    const int TurnsPerStep = 2;
 
     readonly Dictionary<int, Probed> hosts = [];
-    TimeSpan? surveyedAt;
-    bool needsSurvey, hadOneWayHost;
+    TimeSpan? surveyedAt, turnAt;
+    bool needsSurvey, hadOneWayHost, hasNewHost;
 
     /// <summary>
     /// The count to publish. It leaves out the hosts whose answer is overdue, so that an even split never shows one side as larger.
@@ -51,62 +38,85 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
     /// <summary>Probes of all hosts have only just started, or are about to, so <see cref="Answering"/> may be too high.</summary>
     public bool IsSurveying { get; private set; }
 
+    public IEnumerable<int> Hosts => hosts.Keys;
+
     public bool HasFailed(int host) => hosts.GetValueOrDefault(host)?.Result == ProbeResult.Failed;
 
-    /// <summary>Whether the host can send its requests to this one.</summary>
-    public bool IsReached(int host) =>
-        hosts[host] is { Result: ProbeResult.Reached } or { Result: ProbeResult.OneWay, Hint: HostHint.Answering };
+    /// <summary>Whether the host can send its requests to this one, as far as this one knows.</summary>
+    public bool IsReached(int host) => hosts.GetValueOrDefault(host) is null or { Result: ProbeResult.Reached };
 
-    /// <summary>Takes the results of the probes that have completed, and starts those that are due.</summary>
-    /// <param name="hints">For every other live host with a messaging address.</param>
-    public void Step(TimeSpan now, IReadOnlyDictionary<int, HostHint> hints, bool isSpm)
+    /// <summary>When the probe with the last result started; null if there is no result.</summary>
+    public TimeSpan? ProbedAt(int host) => hosts.GetValueOrDefault(host)?.ResultAt;
+
+    /// <param name="wanted">The hosts to probe from now on, in the order of their turns.</param>
+    public void Choose(IReadOnlyList<int> wanted)
     {
-        foreach (var gone in hosts.Keys.Where(id => !hints.ContainsKey(id)).ToList())
+        var hasFailedHost = hosts.Values.Any(host => host.Result == ProbeResult.Failed);
+        foreach (var gone in hosts.Keys.Except(wanted).ToList())
         {
             hosts.Remove(gone);
         }
-        var failed = hosts.Values.Where(host => host.Result == ProbeResult.Failed).ToList();
-        foreach (var (id, hint) in hints)
+        foreach (var id in wanted)
         {
-            var host = hosts.TryGetValue(id, out var known) ? known : hosts[id] = new Probed();
-            host.IsUrgent |= hint != host.Hint && hint == (host.Result == ProbeResult.Failed ? HostHint.Answering : HostHint.Missed);
-            host.Hint = hint;
-            needsSurvey |= host.TakeResult() && !(host.StartedAt <= surveyedAt);
+            // During a split, a new host must not count as reached until its turn comes.
+            hasNewHost |= hosts.TryAdd(id, new Probed { IsUrgent = hasFailedHost }) && hasFailedHost;
         }
-        // One host that answers again may be the first of a whole side.
-        if (failed.RemoveAll(host => host.Result != ProbeResult.Failed) > 0)
-        {
-            failed.ForEach(host => host.IsUrgent = true);
-        }
-        // A firewall may block only the connections to the SPM, also from hosts that have yet to join. Every host must then connect back.
-        var hasOneWayHost = hosts.Values.Any(host => host is { Result: ProbeResult.OneWay, IsSuspect: true });
-        needsSurvey |= hasOneWayHost && !hadOneWayHost;
-        hadOneWayHost = hasOneWayHost;
-        var surveys = needsSurvey && !(now - surveyedAt < MissedInterval);
-        IsSurveying = needsSurvey;
+    }
+
+    /// <summary>Takes the results of the probes that have completed, and starts those that are due.</summary>
+    /// <param name="isWatched">The hosts that do not wait for their turn. If this host is the SPM, they must connect back.</param>
+    public void Step(TimeSpan now, bool isSpm, Func<int, bool> isWatched)
+    {
+        TakeResults();
+        var surveys = needsSurvey && !(now - surveyedAt < FailedInterval);
+        (IsSurveying, hasNewHost) = (needsSurvey || hasNewHost, false);
         if (surveys)
         {
             (surveyedAt, needsSurvey) = (now, false);
         }
+        var (turns, retries) = isSpm ? (TurnsPerStep, int.MaxValue) : (now - turnAt < FollowerPace ? 0 : 1, TurnsPerStep);
         var due = hosts.Where(one => one.Value.Running is null && (surveys || one.Value.IsDue(now))).OrderBy(one => one.Value.StartedAt);
-        var routine = 0;
         foreach (var (id, host) in due)
         {
-            if (surveys || isSpm || host.IsUrgent || ++routine <= RoutineProbesPerStep)
+            var (isReached, isHostWatched) = (host.Result == ProbeResult.Reached, isWatched(id));
+            if (!surveys && !host.IsUrgent && !isHostWatched)
             {
-                (host.StartedAt, host.IsUrgent) = (now, false);
-                host.Running = probe(id, isSpm && (hasOneWayHost || host.IsSuspect));
+                if ((isReached ? turns-- : retries--) <= 0)
+                {
+                    continue;
+                }
+                turnAt = isReached ? now : turnAt;
             }
+            (host.StartedAt, host.IsUrgent) = (now, false);
+            host.Running = probe(id, isSpm && (hadOneWayHost || isHostWatched));
         }
+    }
+
+    void TakeResults()
+    {
+        var hasReturned = false;
+        foreach (var host in hosts.Values)
+        {
+            var hadFailed = host.Result == ProbeResult.Failed;
+            needsSurvey |= host.TakeResult() && !(host.StartedAt <= surveyedAt);
+            hasReturned |= hadFailed && host.Result != ProbeResult.Failed;
+        }
+        // One host that answers again may be the first of a whole side.
+        foreach (var host in hosts.Values.Where(host => hasReturned && host.Result == ProbeResult.Failed))
+        {
+            host.IsUrgent = true;
+        }
+        // A firewall may block only the connections to the SPM. Every host must then connect back.
+        var hasOneWayHost = hosts.Values.Any(host => host.Result == ProbeResult.OneWay);
+        needsSurvey |= hasOneWayHost && !hadOneWayHost;
+        hadOneWayHost = hasOneWayHost;
     }
 
     sealed class Probed
     {
-        public HostHint Hint { get; set; }
-
-        public bool IsSuspect => Hint is HostHint.Missed or HostHint.Doubted;
-
         public ProbeResult Result { get; private set; }
+
+        public TimeSpan? ResultAt { get; private set; }
 
         public Task<ProbeResult>? Running { get; set; }
 
@@ -125,19 +135,13 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
             IsOverdue = Running is { IsCompleted: false };
             if (Running is { IsCompleted: true } completed)
             {
-                (Result, Running) = (completed.GetAwaiter().GetResult(), null);
+                Running = null;
+                (Result, ResultAt) = (completed.GetAwaiter().GetResult(), StartedAt);
             }
             var isFailing = Result == ProbeResult.Failed || IsOverdue;
             return before == ProbeResult.Reached && isFailing && !wasOverdue;
         }
 
-        public bool IsDue(TimeSpan now)
-        {
-            if (Result != ProbeResult.Reached || Hint == HostHint.Missed)
-            {
-                return !(now - StartedAt < MissedInterval);
-            }
-            return Hint == HostHint.Doubted && !(now - StartedAt < DoubtedInterval);
-        }
+        public bool IsDue(TimeSpan now) => IsUrgent || !(now - StartedAt < (Result == ProbeResult.Reached ? Interval : FailedInterval));
     }
 }

@@ -10,7 +10,7 @@ namespace OvirtSpm.Node.Roles;
 /// </remarks>
 sealed class Isolation
 {
-    /// <summary>How long the isolation must last before the SPM steps down. Heartbeats and probes take about 7 s more.</summary>
+    /// <summary>How long the isolation must last before the SPM steps down. Probes and reports take about 7 s more.</summary>
     public static readonly TimeSpan StepDownDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>How long an isolated host keeps the role after no other host took it, before it tries to step down again.</summary>
@@ -19,7 +19,7 @@ sealed class Isolation
     /// <summary>How long a preferred host waits after its isolation before it requests the role, in case the network fails again.</summary>
     public static readonly TimeSpan Recovery = TimeSpan.FromSeconds(60);
 
-    TimeSpan? since, last, keptUntil, givenAt, acceptedAt, confirmedAt;
+    TimeSpan? since, last, keptUntil, givenAt;
     ulong? givenAway;
     NetworkView? seen;
 
@@ -36,23 +36,9 @@ sealed class Isolation
         var isCutOff = IsIsolated(view);
         (seen, since, last) = (view, isCutOff ? since ?? now : null, isCutOff ? now : last);
         keptUntil = IsStable(now) ? null : keptUntil;
-        Problem = now - since >= StepDownDelay && !(now - acceptedAt < StepDownDelay)
+        Problem = now - since >= StepDownDelay
             ? "this host reaches fewer than half of the other hosts over the network, and another host reaches more. Check this host's network cable, switch port, address and firewall. Until then the SPM role goes to another host if one takes it"
             : null;
-    }
-
-    /// <summary>Counts the hosts again, because the network may have returned since their last probes.</summary>
-    /// <param name="accepted">For each other host, whether connections work in both directions.</param>
-    public void RecordProbe(TimeSpan now, TimeSpan startedAt, bool[] accepted)
-    {
-        if (IsIsolated(new NetworkView(accepted.Length, accepted.Count(isAccepted => isAccepted), seen?.MostReachedElsewhere ?? 0)))
-        {
-            confirmedAt = startedAt;
-        }
-        else
-        {
-            (acceptedAt, confirmedAt) = (now, null);
-        }
     }
 
     /// <param name="epoch">The new epoch. If it directly follows the one that this host gave up, no other host took the role.</param>
@@ -64,8 +50,10 @@ sealed class Isolation
     }
 
     /// <returns>Why the SPM should step down; null if it should not.</returns>
-    public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil || !(confirmedAt >= since) ? null
-        : $"this host reaches {seen!.Reached} of {seen.Others} other hosts over the network, and another host reaches {seen.MostReachedElsewhere}";
+    /// <remarks>Each unreached host must have failed again since the isolation began, because the network may have returned.</remarks>
+    public string? WhyStepDown(TimeSpan now) => Problem is null || now < keptUntil || !(seen?.ProbedAt >= since) ? null
+        : $"this host reaches {seen.Reached} of {seen.Others} other hosts over the network, and another host reaches "
+            + $"{seen.MostReachedElsewhere}";
 
     public void GiveAway(TimeSpan now, ulong epoch) => (givenAt, givenAway) = (now, epoch);
 

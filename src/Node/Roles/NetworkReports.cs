@@ -25,6 +25,8 @@ sealed class NetworkReports
         heard[host] = known && last.Sequence == sequence ? last with { ReadAt = now } : new Report(sequence, reaches, known ? last.ReadAt : null, now);
     }
 
+    public int? LastCountOf(int host) => heard.TryGetValue(host, out var report) ? report.Reaches : null;
+
     public SeenHost Of(TimeSpan now, int host, bool isReached, bool mayLead) => heard.TryGetValue(host, out var report) && report.NotBefore is { } notBefore
         ? new SeenHost(isReached, mayLead, report.Reaches, now - notBefore)
         : new SeenHost(isReached, mayLead, 0, TimeSpan.MaxValue);

@@ -5,7 +5,7 @@ namespace OvirtSpm.Node.Roles;
 /// Each host publishes its count on the LUN, and republishes it while any host is unreachable. Old reports are ignored: the host may have
 /// died since, or the same switch failure may have isolated it too.
 /// </remarks>
-/// <param name="Others">The number of other live hosts with a messaging address.</param>
+/// <param name="Others">The number of other live hosts with an address.</param>
 /// <param name="Reached">How many of them have not failed a probe of this host.</param>
 /// <param name="MostReachedElsewhere">The highest count recently published by a host that may become SPM; 0 if there is none.</param>
 sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
@@ -15,22 +15,21 @@ sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
     /// </summary>
     public static readonly TimeSpan PublishEvery = TimeSpan.FromSeconds(3);
 
-    /// <summary>How often a host reads the reports while it <see cref="NeedsReports"/>.</summary>
+    /// <summary>How often a host reads the reports while it <see cref="Reachability.NeedsReports"/>.</summary>
     public static readonly TimeSpan ReadEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>Older reports are ignored. The limit covers two publication intervals.</summary>
     public static readonly TimeSpan MaxReportAge = TimeSpan.FromSeconds(7);
 
-    /// <summary>The reports matter only to a host that may be isolated. The SPM must have read them before it finds that out.</summary>
-    /// <param name="answering">See <see cref="HostProbes.Answering"/>.</param>
-    public static bool NeedsReports(bool isSpm, int answering, int others) => isSpm || 2 * answering < others;
+    /// <summary>When the oldest of the probes started by which a host counts as unreached; null if all are reached.</summary>
+    public TimeSpan? ProbedAt { get; init; }
 
     public static NetworkView Of(IReadOnlyCollection<SeenHost> others) => new(
         others.Count, others.Count(other => other.IsReached),
         others.Where(other => other.MayLead && other.ReportAge < MaxReportAge).Select(other => other.Reaches).DefaultIfEmpty().Max());
 }
 
-/// <summary>Another live host that has published a messaging address.</summary>
+/// <summary>Another live host that has an address.</summary>
 /// <param name="MayLead">The host is not in maintenance.</param>
 /// <param name="Reaches">The number of hosts that it reports reaching.</param>
 /// <param name="ReportAge">The maximum age of that report, by this host's clock (see <see cref="NetworkReports"/>).</param>

@@ -108,7 +108,6 @@ sealed partial class SpmRole
         _ = RecoverAsync(begun, ending.Token);
         var outdated = begun.OutdatedAsync(ending.Token);
         var reasons = new StepDownReasons(Now, pace.Requests);
-        var probes = new ApiProbes(isolation);
         var poll = Task.CompletedTask;
         Departure? leaving = null;
         try
@@ -140,7 +139,6 @@ sealed partial class SpmRole
                     break;
                 }
                 CheckNetwork();
-                probes.Step(Now, Network);
                 // R23: keep the role while another program holds a host id, because no host could acquire it again, including this one.
                 if (isolation.WhyStepDown(Now) is { } cutOff && membership.ForeignHosts().Count == 0)
                 {

@@ -249,12 +249,14 @@ sealed partial class SpmRole(
         }
         var preferences = isolation.IsUntaken(seen.LeaseVersion)
             ? membership.Preferences with { Maintenance = false } : membership.Preferences;
-        var best = succession?.Candidates().FirstOrDefault(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId);
+        var rivals = (succession?.Candidates() ?? []).Where(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId)
+            .Select(Candidate.Of).ToList();
+        var rank = new Candidate(membership.Identity.HostId, preferences.Preference, MayLead: true).RankAmong(rivals);
         // All hosts poll an open term every second. A preferred host that takes longer is probably restarting.
         var deference = condition == SpmCondition.Suspected ? RolePace.OpenPoll : pace.Deference;
         var wait = ElectionDelay.Wait(
             membership.Identity.HostId, seen.LeaseVersion, lastNotice, preferences, deference,
-            best?.Preference ?? 0, health?.Problem is not null || isolation.IsCutOff);
+            rivals.FirstOrDefault().Preference, health?.Problem is not null || isolation.IsCutOff, rank);
         return wait is { } time && Now - couldSince.Value.At >= time;
     }
 
@@ -284,7 +286,7 @@ sealed partial class SpmRole(
     async Task PauseAsync(TimeSpan pause, Task<LeaseLost> lost, CancellationToken stop)
     {
         var poke = poked;
-        await Task.WhenAny(lost, Pause.ForAsync(pause, clock, stop), poke.Task);
+        await Task.WhenAny(lost, Pause.UntilTickAsync(pause, clock, stop), poke.Task);
         if (poke.Task.IsCompleted)
         {
             poked = Signal();

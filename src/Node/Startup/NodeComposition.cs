@@ -202,7 +202,7 @@ static class NodeComposition
             node.Volumes.Active.Sum(active => active.HeldWrites), node.Membership.Guard.Watchdog.IsUnsafe, node.Membership.Guard.Watchdog.IsArmed,
             space?.SizeBytes, space?.ReserveBytes, space is { } now ? node.Space?.Watch.TimeToFull(now)?.TotalSeconds : null, space is null ? null : (int?)node.Space?.Watch.Level,
             [.. (node.Volumes.Multipaths ?? []).Select(PathReading.Of)], node.Guests.OnStorageError.Count(),
-            node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => isReached),
+            node.Messages?.Now?.Others - node.Messages?.Reaches.Values.Count(isReached => !isReached),
             node.Messages?.Now is null ? null : node.Messages.Reaches.Values.Count(isReached => !isReached),
             term?.Fence.Deposed is not null)
         {

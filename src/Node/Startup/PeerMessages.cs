@@ -7,7 +7,7 @@ using OvirtSpm.Node.Roles;
 namespace OvirtSpm.Node.Startup;
 
 /// <summary>A node's transports to other hosts: Akka messages with HTTP as a fallback, or HTTP alone.</summary>
-sealed class PeerMessages(MeshService mesh) : IPeerMessages
+sealed class PeerMessages(MeshService mesh, NetworkWatch network) : IPeerMessages
 {
     static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
@@ -22,13 +22,13 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
 
     public required IMembers Members { get; init; }
 
-    public NetworkView? Now => mesh.Now;
+    public NetworkView? Now => network.View;
 
-    public IReadOnlyDictionary<int, bool> Reaches => mesh.Reaches;
+    public IReadOnlyDictionary<int, bool> Reaches => network.Reaches;
 
     public string? Problem => mesh.Problem;
 
-    public Task<bool[]> ProbeAsync() => mesh.ProbeAsync();
+    public bool HasJustAnswered(int host) => network.HasJustAnswered(host);
 
     public Task RekeyAsync() => mesh.RekeyAsync();
 
@@ -61,17 +61,15 @@ sealed class PeerMessages(MeshService mesh) : IPeerMessages
             Timeout, address, members, options.InsecureListen) { Sent = () => metrics.CountRequest("http") };
         var settings = options.Messages == "http" ? null : SettingsOf(options, address);
         var mesh = settings is null ? null : new MeshNode(settings, key, directory, ThisHost.BootClock, log);
-        var service = new MeshService(
-            mesh, directory, settings?.Advertised ?? "", key, new RolePace(controlArea.Timing.IoTimeout).Records, ThisHost.BootClock, log)
-        {
-            IsReachedFrom = http.IsReachedFromAsync,
-        };
+        var network = new NetworkWatch(directory, http.IsReachedFromAsync, ThisHost.BootClock, log);
+        var recordsPace = new RolePace(controlArea.Timing.IoTimeout).Records;
+        var service = new MeshService(mesh, directory, network, settings?.Advertised ?? "", key, recordsPace, ThisHost.BootClock, log);
         if (mesh is null)
         {
-            return new PeerMessages(service) { Transport = http, Notices = http, Events = http, Members = members };
+            return new PeerMessages(service, network) { Transport = http, Notices = http, Events = http, Members = members };
         }
         var transport = new AkkaClusterTransport(() => mesh.System, directory, http, Timeout, () => metrics.CountRequest("akka"));
-        return new PeerMessages(service) { Transport = transport, Notices = transport, Events = transport, Members = members };
+        return new PeerMessages(service, network) { Transport = transport, Notices = transport, Events = transport, Members = members };
     }
 
     internal static bool SpeaksTls(NodeOptions options, NodeAddress address) =>

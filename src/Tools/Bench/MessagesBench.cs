@@ -37,10 +37,9 @@ static class MessagesBench
             new MeshSettings(IPAddress.Loopback, "127.0.0.1", 0), new HostGeneration(2, 1), key, answering, node, NullLogger.Instance);
         asking.Other = new Peer(new HostGeneration(2, 1), "127.0.0.1", answerer.Port);
         answering.Other = new Peer(new HostGeneration(1, 1), "127.0.0.1", client.Port);
-        client.Found();
-        answerer.Join(answering.Other);
         while (!client.Reaches(asking.Other))
         {
+            client.KeepLink(asking.Other, isCutOff: false);
             await Task.Delay(100, stop);
         }
 
@@ -126,8 +125,6 @@ static class MessagesBench
         public HostGeneration? Self => new HostGeneration(self, 1);
 
         public HostGeneration? Spm => null;
-
-        public IReadOnlyList<Peer> Others => Other is { } other ? [other] : [];
 
         public Peer? Find(HostGeneration generation) => generation == Other?.HostGeneration ? Other : null;
 

@@ -6,13 +6,13 @@ namespace OvirtSpm.Interop.Machines;
 
 /// <summary>Three machines whose storage goes on while the network of one of them is cut.</summary>
 [Trait("suite", "cluster")]
-public sealed class CutNetworkTests : IAsyncLifetime
+public sealed class CutNetworkTests : IAsyncDisposable
 {
     readonly CliLun lun = CliLun.Of(40 * CliLun.Gib);
     readonly string folder = Directory.CreateTempSubdirectory("spm-machines-").FullName;
     readonly List<SimulatedMachine> machines = [];
 
-    public async ValueTask InitializeAsync()
+    async Task StartAsync(string messages)
     {
         foreach (var name in new[] { "hosta", "hostb", "hostc", "switch" })
         {
@@ -21,7 +21,7 @@ public sealed class CutNetworkTests : IAsyncLifetime
         await SimulatedMachine.ConnectAsync(machines[3], [.. machines.Take(3).Select((machine, i) => (machine, AddressOf(i)))]);
         (await machines[0].TypeAsync($"spm domain create --lun {lun.Path} --io-timeout 1 --watchdog-timeout 0")).Succeeded();
         await Task.WhenAll(machines.Take(3).Select((machine, i) =>
-            machine.StartNodeAsync($"spm node --lun {lun.Path} --host-id {i + 1} --listen {AddressOf(i)}:7400")));
+            machine.StartNodeAsync($"spm node --lun {lun.Path} --host-id {i + 1} --listen {AddressOf(i)}:7400 --messages {messages}")));
         await NodeCluster.WaitAsync("every host reaches the two others", async () =>
         {
             foreach (var i in new[] { 0, 1, 2 })
@@ -48,6 +48,7 @@ public sealed class CutNetworkTests : IAsyncLifetime
     [Fact(Explicit = true)]
     public async Task R32_an_SPM_behind_a_firewall_that_lets_only_new_outgoing_connections_pass_gives_the_role_away()
     {
+        await StartAsync("akka");
         var spm = await LeaderAsync(0);
 
         (await machines[spm].TypeAsync("""
@@ -61,9 +62,12 @@ public sealed class CutNetworkTests : IAsyncLifetime
     }
 
     /// The SPM renews its lease on the LUN all the time: without messages it would stay SPM for ever, and no guest elsewhere would get space.
-    [Fact]
-    public async Task An_SPM_that_nobody_reaches_gives_the_role_away_and_the_others_get_space()
+    [Theory]
+    [InlineData("akka", 78)]
+    [InlineData("http", 0)]
+    public async Task An_SPM_that_nobody_reaches_gives_the_role_away_and_the_others_get_space(string messages, int seconds)
     {
+        await StartAsync(messages);
         var spm = await LeaderAsync(0);
         var asking = (spm + 1) % 3;
         (await machines[spm].TypeAsync($"spm volume create --size 200G --alias db --url http://{AddressOf(spm)}:7400")).Succeeded();
@@ -75,9 +79,10 @@ public sealed class CutNetworkTests : IAsyncLifetime
         NodeCluster.Report($"the SPM's cable is pulled until another host leads: {took.TotalSeconds:0.0} s");
         Assert.Contains("no longer SPM: this host reaches 0 of 2 other hosts", machines[spm].Log, StringComparison.Ordinal);
 
-        var answers = (await machines[asking].TypeAsync(ExtendEachHalfSecond(AddressOf(asking), seconds: 78))).Succeeded().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var answers = (await machines[asking].TypeAsync(ExtendEachHalfSecond(AddressOf(asking), seconds))).Succeeded().Output
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var done = answers.Count(line => line.Contains(" 200 ", StringComparison.Ordinal));
-        NodeCluster.Report($"in the 78 s after that {done} of {answers.Length} extends were done");
+        NodeCluster.Report($"after that, {done} of {answers.Length} extends were done");
         Assert.True(answers.Length >= 30 && done >= 0.95 * answers.Length, string.Join('\n', answers));
         var next = await LeaderAsync(asking);
         Assert.Contains("cannot reach it over the network",

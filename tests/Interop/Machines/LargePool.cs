@@ -25,11 +25,23 @@ sealed class LargePool : IAsyncDisposable
             hosts.Add(new Host(id, await SimulatedMachine.StartAsync($"host{id}", folder), lun.Path, Path.Combine(folder, $"{id}")));
         }
         await SimulatedMachine.ConnectAsync(switching, [.. hosts.Select(host => (host.Machine, host.Address))]);
+        foreach (var host in hosts)
+        {
+            // All namespaces share one table of neighbors, which holds about a thousand entries that are not permanent.
+            var neighbors = hosts.Select(other => $"neighbor replace {other.Address} lladdr {other.Mac} dev eth0 nud permanent\n");
+            var script = $"ip link set eth0 address {host.Mac}\nip -batch - <<END\n{string.Concat(neighbors)}END";
+            (await host.Machine.TypeAsync(script)).Succeeded();
+        }
+        await StopFloodingAsync();
         (await hosts[0].Machine.TypeAsync($"spm domain create --domain {lun.Path} --takeover quick")).Succeeded();
     }
 
     /// <summary>Separates these hosts from the others. No hosts undo the split.</summary>
-    public Task SplitAsync(params IEnumerable<Host> apart) => switching!.SplitAsync(apart.Select(host => host.Id - 1));
+    public async Task SplitAsync(params IEnumerable<Host> apart)
+    {
+        await switching!.SplitAsync(apart.Select(host => host.Id - 1));
+        await StopFloodingAsync();
+    }
 
     /// <returns>The SPM as that host sees it; null if there is none.</returns>
     public async Task<Host?> SpmAsync(Host asked) => (await asked.Client.StatusAsync()).LeaderId is { } id ? hosts[id - 1] : null;
@@ -82,6 +94,14 @@ sealed class LargePool : IAsyncDisposable
         Directory.Delete(folder, recursive: true);
     }
 
+    /// <summary>A bridge would copy each packet for an unreachable host to all its ports.</summary>
+    async Task StopFloodingAsync()
+    {
+        var lines = hosts.Select(host => (host.Mac, Port: $"port{host.Id - 1}"))
+            .Select(one => $"link set dev {one.Port} flood off\nfdb replace {one.Mac} dev {one.Port} master static\n");
+        (await switching!.TypeAsync($"bridge -batch - <<END\n{string.Concat(lines)}END")).Succeeded();
+    }
+
     public sealed class Host(int id, SimulatedMachine machine, string lun, string state)
     {
         public int Id => id;
@@ -90,33 +110,50 @@ sealed class LargePool : IAsyncDisposable
 
         public string Address => $"192.0.2.{id}";
 
+        public string Mac => $"02:00:00:00:00:{id:x2}";
+
         /// <summary>Uses the node's local socket, which no fault of the network affects.</summary>
         public NodeClient Client { get; } = new($"unix://{state}/run/api.sock");
 
+        /// <summary>Returns when the node's start is over, apart from the wait for its host id.</summary>
         public async Task StartAsync()
         {
+            var logged = machine.Log.Length;
             // Linux shares the processors among sessions, so a busy node cannot starve the others.
             machine.Launch("echo $$ > /run/node.pid; "
                 + $"exec setsid spm node --domain {lun} --host-id {id} --state {state} --listen {Address}:7400");
-            await UntilAsync($"host {id} knows the SPM", async () =>
-                await Client.StatusAsync() is { Role: "leading" or "following", LeaderUrl: not null });
+            await NodeCluster.WaitAsync($"the node of host {id} has started", () =>
+                Task.FromResult(machine.Log[logged..].Contains("host id", StringComparison.Ordinal)));
         }
 
-        public async Task StopAsync() =>
-            (await machine.TypeAsync("read -r id < /run/node.pid; kill $id; while [ -e /proc/$id ]; do sleep 0.2; done")).Succeeded();
+        public Task JoinedAsync() => UntilAsync($"host {id} knows the SPM", async () =>
+            await Client.StatusAsync() is { Role: "leading" or "following", LeaderUrl: not null });
+
+        /// <summary>A real SPM has processors of its own. Here it would get one share in hundreds.</summary>
+        public async Task FavorAsync() => (await machine.TypeAsync("""
+            read -r id < /run/node.pid
+            renice -n -20 -p $(ls /proc/$id/task)
+            [ ! -e /proc/$id/autogroup ] || echo -20 > /proc/$id/autogroup
+            """)).Succeeded();
+
+        public async Task StopAsync(string signal = "TERM") => (await machine.TypeAsync(
+            $"read -r id < /run/node.pid; kill -{signal} $id; while [ -e /proc/$id ]; do sleep 0.2; done")).Succeeded();
 
         /// <returns>0 if the node does not report it.</returns>
         public async Task<double> MetricAsync(string name) => (await Client.MetricsAsync()).Split('\n')
             .Where(line => line.StartsWith($"{name} ", StringComparison.Ordinal))
             .Sum(line => double.Parse(line[name.Length..], CultureInfo.InvariantCulture));
 
-        /// <summary>The node's processor time so far, and its resident memory.</summary>
+        /// <summary>The node's processor time so far, and the memory that it does not share with other nodes.</summary>
         public async Task<(double Seconds, long Mib)> UsageAsync()
         {
             var root = $"/proc/{machine.Init}/root";
-            var stat = await File.ReadAllTextAsync($"{root}/proc/{(await File.ReadAllTextAsync($"{root}/run/node.pid")).Trim()}/stat");
+            var process = $"{root}/proc/{(await File.ReadAllTextAsync($"{root}/run/node.pid")).Trim()}";
+            var stat = await File.ReadAllTextAsync($"{process}/stat");
             var fields = stat[(stat.LastIndexOf(')') + 2)..].Split(' ');
-            return ((Field(14) + Field(15)) / 100.0, Field(24) * Environment.SystemPageSize >> 20);
+            var sizes = (await File.ReadAllLinesAsync($"{process}/status")).Select(line => line.Split(':'))
+                .Where(line => line[0] is "RssAnon" or "RssShmem");
+            return ((Field(14) + Field(15)) / 100.0, sizes.Sum(line => long.Parse(line[1][..^2], CultureInfo.InvariantCulture)) >> 10);
 
             long Field(int number) => long.Parse(fields[number - 3], CultureInfo.InvariantCulture);
         }

@@ -3,7 +3,7 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Machines;
 
-/// <summary>More hosts than Akka's heartbeats cover, even on each side of a split. The nodes need two idle cores.</summary>
+/// <summary>A pool of the largest size. The nodes need two idle cores and 20 GiB of memory.</summary>
 [Trait("suite", "cluster")]
 public sealed class LargePoolTests : IAsyncDisposable
 {
@@ -22,56 +22,76 @@ public sealed class LargePoolTests : IAsyncDisposable
     }
 
     [Fact(Explicit = true)]
-    public async Task R32_22_nodes_lose_no_write_through_a_simultaneous_boot_a_split_a_blocked_port_and_a_rolling_restart()
+    public async Task R32_239_nodes_lose_no_write_through_a_failover_a_split_a_blocked_port_and_restarts()
     {
-        await pool.CreateAsync(22);
-        await Task.WhenAll(pool.Hosts.Select(host => host.StartAsync()));
-        await pool.HealthyAsync("a simultaneous boot");
+        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= 20L << 30, "239 nodes need 20 GiB of memory");
+        await pool.CreateAsync(239);
+        await BootAsync();
+        await ReportIdleCostAsync();
 
         var spm = (await pool.SpmAsync(pool.Hosts[0]))!;
-        var others = pool.Hosts.Where(host => host != spm).ToList();
-        writers.Add(await GrowingWriter.CreateAsync(others[0]));
-        writers.Add(await GrowingWriter.CreateAsync(others[^1]));
-        await WhileWritingAsync(writers, () => SplitAsync([spm, .. others.Take(9)], others[^1]));
+        foreach (var host in pool.Hosts.Where(host => host != spm && host.Id % 10 == 0))
+        {
+            writers.Add(await GrowingWriter.CreateAsync(host));
+        }
+        await FailOverAsync(spm);
+        await HealedAsync("a failover");
+
+        spm = (await pool.SpmAsync(pool.Hosts[0]))!;
+        var beyond = writers.Last(writer => writer.Host != spm);
+        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take(78)], beyond));
         await HealedAsync("the repair of a split");
 
-        await BlockPortAsync(writers[0]);
+        spm = (await pool.SpmAsync(pool.Hosts[0]))!;
+        await BlockPortAsync(writers.First(writer => writer.Host != spm));
         await HealedAsync("the opening of the port");
 
-        await RestartEachAsync();
-        await HealedAsync("a rolling restart");
+        await RestartAsync(writers.Where(writer => writer.Host != spm).Take(5));
+        await HealedAsync("five restarts");
 
         foreach (var writer in writers)
         {
             await writer.ReadBackAsync();
-            NodeCluster.Report($"host {writer.Host.Id}: {writer.Acknowledged} writes read back, {writer.Refused} were refused");
         }
+        NodeCluster.Report($"{writers.Sum(one => one.Acknowledged)} writes read back, {writers.Sum(one => one.Refused)} were refused");
         Assert.All(pool.Hosts, host => Assert.DoesNotContain("failed unexpectedly", host.Machine.Log, StringComparison.Ordinal));
     }
 
-    [Fact(Explicit = true)]
-    public async Task Thirty_idle_nodes_stay_healthy_and_report_their_cost()
+    /// <summary>Four at a time, because a start takes about a second of processor time.</summary>
+    async Task BootAsync()
     {
-        await pool.CreateAsync(30);
-        foreach (var some in pool.Hosts.Chunk(10))
-        {
-            await Task.WhenAll(some.Select(host => host.StartAsync()));
-        }
+        await pool.Hosts[0].StartAsync();
+        await pool.Hosts[0].JoinedAsync();
+        await pool.Hosts[0].FavorAsync();
+        await Parallel.ForEachAsync(pool.Hosts.Skip(1), new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (host, _) =>
+            await host.StartAsync());
         await pool.HealthyAsync("the boot");
-        // The runtime is still compiling at first.
-        await Task.Delay(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+    }
 
+    async Task ReportIdleCostAsync()
+    {
+        // The runtime is still compiling at first.
+        await Task.Delay(TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
         var spm = (await pool.SpmAsync(pool.Hosts[0]))!;
         var before = await Task.WhenAll(pool.Hosts.Select(host => host.UsageAsync()));
         await Task.Delay(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
         var after = await Task.WhenAll(pool.Hosts.Select(host => host.UsageAsync()));
 
         var costs = after.Zip(before, (now, then) => (Seconds: now.Seconds - then.Seconds, now.Mib)).ToList();
-        NodeCluster.Report($"the SPM: {costs[spm.Id - 1].Seconds:0.0} s of processor time per minute, {costs[spm.Id - 1].Mib} MiB");
+        NodeCluster.Report($"the SPM: {costs[spm.Id - 1].Seconds:0.00} s of processor time per minute, {costs[spm.Id - 1].Mib} MiB");
         costs.RemoveAt(spm.Id - 1);
-        NodeCluster.Report($"the others on average: {costs.Average(cost => cost.Seconds):0.0} s, {costs.Average(cost => cost.Mib):0} MiB");
+        NodeCluster.Report($"the others on average: {costs.Average(cost => cost.Seconds):0.00} s, {costs.Average(cost => cost.Mib):0} MiB");
         Assert.Empty(await pool.ProblemsAsync());
         Assert.Equal(spm, await pool.SpmAsync(pool.Hosts[0]));
+    }
+
+    async Task FailOverAsync(LargePool.Host spm)
+    {
+        await spm.StopAsync("KILL");
+        var took = await LargePool.UntilAsync("a disk grows after the SPM's death", writers[0].GrowAsync);
+        NodeCluster.Report($"a disk grows {took.TotalSeconds:0} s after the SPM's death");
+        await (await pool.SpmAsync(writers[0].Host))!.FavorAsync();
+        await spm.StartAsync();
     }
 
     static async Task WhileWritingAsync(IEnumerable<GrowingWriter> some, Func<Task> work)
@@ -89,20 +109,20 @@ public sealed class LargePoolTests : IAsyncDisposable
         }
     }
 
-    async Task SplitAsync(List<LargePool.Host> withSpm, LargePool.Host beyond)
+    async Task SplitAsync(List<LargePool.Host> withSpm, GrowingWriter beyond)
     {
         await pool.SplitAsync(withSpm);
         var took = await LargePool.UntilAsync("the larger side has the SPM", async () =>
-            await pool.SpmAsync(beyond) is { } spm && !withSpm.Contains(spm));
+            await pool.SpmAsync(beyond.Host) is { } spm && !withSpm.Contains(spm));
         NodeCluster.Report($"the larger side has the SPM {took.TotalSeconds:0} s after the split");
-        var (spm, written) = (await pool.SpmAsync(beyond), writers[1].Acknowledged);
-        // Long enough for the SPM to down the other side, which then has to join afresh.
-        await Task.Delay(TimeSpan.FromSeconds(25));
-        await LargePool.UntilAsync("the larger side gets space", () => Task.FromResult(writers[1].Acknowledged > written));
+        var (spm, written) = ((await pool.SpmAsync(beyond.Host))!, beyond.Acknowledged);
+        await spm.FavorAsync();
+        await LargePool.UntilAsync("the larger side gets space", () => Task.FromResult(beyond.Acknowledged > written));
+        Assert.InRange((await beyond.Host.Client.HealthAsync()).Problems.Count, 1, 12);
 
         await pool.SplitAsync();
         await pool.HealthyAsync("the repair of a split, with writers");
-        Assert.Equal(spm, await pool.SpmAsync(beyond));
+        Assert.Equal(spm, await pool.SpmAsync(beyond.Host));
     }
 
     async Task BlockPortAsync(GrowingWriter writer)
@@ -110,7 +130,7 @@ public sealed class LargePoolTests : IAsyncDisposable
         var (host, spm, logged) = (writer.Host, await pool.SpmAsync(writer.Host), writer.Host.Machine.Log.Length);
         (await host.Machine.TypeAsync("for end in sport dport; do ip rule add ipproto tcp $end 8400 blackhole; done")).Succeeded();
         var written = writer.Acknowledged;
-        await WhileWritingAsync(writers, () => host.Machine.SaysAsync("Check that the firewalls allow TCP port 8400"));
+        await WhileWritingAsync([writer], () => host.Machine.SaysAsync("Check that the firewalls allow TCP port 8400"));
 
         Assert.True(writer.Acknowledged > written);
         var problem = Assert.Single(await pool.ProblemsAsync());
@@ -121,22 +141,13 @@ public sealed class LargePoolTests : IAsyncDisposable
         (await host.Machine.TypeAsync("for end in sport dport; do ip rule del ipproto tcp $end 8400 blackhole; done")).Succeeded();
     }
 
-    /// <summary>Two at a time, because each takes 20 s to acquire its host id.</summary>
-    async Task RestartEachAsync()
+    static Task RestartAsync(IEnumerable<GrowingWriter> some) => Task.WhenAll(some.Select(async writer =>
     {
-        foreach (var pair in pool.Hosts.Chunk(2))
-        {
-            var interrupted = writers.FindAll(writer => pair.Contains(writer.Host));
-            await WhileWritingAsync(writers.Except(interrupted), () => Task.WhenAll(pair.Select(RestartAsync)));
-            await Task.WhenAll(interrupted.Select(writer => writer.ConnectAsync()));
-        }
-
-        static async Task RestartAsync(LargePool.Host host)
-        {
-            await host.StopAsync();
-            await host.StartAsync();
-        }
-    }
+        await writer.Host.StopAsync();
+        await writer.Host.StartAsync();
+        await writer.Host.JoinedAsync();
+        await writer.ConnectAsync();
+    }));
 
     /// <summary>Health is clean, and from the first extend that travels as a message on, all do.</summary>
     async Task HealedAsync(string after)
@@ -145,9 +156,8 @@ public sealed class LargePoolTests : IAsyncDisposable
         var spm = await pool.SpmAsync(pool.Hosts[0]);
         foreach (var writer in writers.Where(writer => writer.Host != spm))
         {
-            var took = await LargePool.UntilAsync($"host {writer.Host.Id} sends messages after {after}", () => GrowsOverAkkaAsync(writer));
-            NodeCluster.Report($"host {writer.Host.Id} sends its extends as messages {took.TotalSeconds:0} s later");
-            for (var extend = 0; extend < 10; extend++)
+            await LargePool.UntilAsync($"host {writer.Host.Id} sends messages after {after}", () => GrowsOverAkkaAsync(writer));
+            for (var extend = 0; extend < 3; extend++)
             {
                 Assert.True(await GrowsOverAkkaAsync(writer), $"an extend of host {writer.Host.Id} was no message after {after}");
             }

@@ -107,9 +107,6 @@ internal sealed class PoolHost
     /// <summary>How many others it reaches, as it said last on the LUN.</summary>
     public (ulong Sequence, int Count) Reaches { get; set; }
 
-    /// <summary>Its heartbeats come too late, although its network works.</summary>
-    public bool HasSlowMesh { get; set; }
-
     /// <summary>Volumes a killed process left served: its map entries must keep them until its next life has looked.</summary>
     public IReadOnlyList<string> LeftServed { get; private set; } = [];
 
@@ -361,7 +358,7 @@ internal sealed class PoolHost
         };
         var node = Node = new HostNode(membership, leader, volumes, guestService, clock, Log)
         {
-            Network = world.Options.HasHeartbeats ? new SimSight(world, this, membership, clock) : null,
+            Network = world.Options.HasProbes ? new SimSight(world, this, membership, clock) : null,
             HasMainRisen = () => Task.FromResult(HasMainRisen), IsRestarting = () => IsRestarting,
             Peers = world.Options.HasPreferences ? new LostNotices() : null,
         };

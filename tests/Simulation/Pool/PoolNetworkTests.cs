@@ -57,36 +57,6 @@ public class PoolNetworkTests(ITestOutputHelper output)
         Assert.Equal(epoch, world.Leader?.LeadingTerm?.Fence.Epoch);
     }
 
-    [Fact]
-    public void R32_an_SPM_whose_heartbeats_are_late_stays_until_its_network_fails_too()
-    {
-        var world = Calm(hosts: 5, seed: 560);
-        var leader = world.Leader!;
-        var epoch = leader.LeadingTerm!.Fence.Epoch;
-        leader.HasSlowMesh = true;
-        world.RunFor(2 * Minute);
-        Assert.Equal(epoch, world.Leader?.LeadingTerm?.Fence.Epoch);
-        Assert.Empty(leader.Node!.SpmRole!.Warnings.Select(one => one.Text));
-        Cut(world, (from, to) => from == leader.Id || to == leader.Id);
-        world.RunUntil(w => w.Leader is { } now && now != leader, NetworkRounds.Bound, "another SPM");
-    }
-
-    [Fact]
-    public void R32_an_SPM_whose_heartbeats_are_late_stays_when_most_hosts_have_lost_their_power()
-    {
-        var world = Calm(hosts: 6, seed: 561);
-        var leader = world.Leader!;
-        var epoch = leader.LeadingTerm!.Fence.Epoch;
-        leader.HasSlowMesh = true;
-        foreach (var host in world.Hosts.Where(host => host != leader).Take(3))
-        {
-            host.Reset();
-        }
-
-        world.RunFor(Minute);
-        Assert.Equal(epoch, world.Leader?.LeadingTerm?.Fence.Epoch);
-    }
-
     [Theory]
     [InlineData(33, 10)]
     [InlineData(544, 20)]
@@ -104,7 +74,7 @@ public class PoolNetworkTests(ITestOutputHelper output)
 
     private static PoolWorld Calm(int hosts, ulong seed)
     {
-        var world = new PoolWorld(new PoolOptions(hosts, IoTimeoutSeconds: 10, WatchdogTimeoutSeconds: 30) { HasHeartbeats = true }, seed);
+        var world = new PoolWorld(new PoolOptions(hosts, IoTimeoutSeconds: 10, WatchdogTimeoutSeconds: 30) { HasProbes = true }, seed);
         world.RunUntil(w => w.Leader is not null, 5 * Minute, "an SPM");
         world.RunFor(2 * Minute + TimeSpan.FromMilliseconds(world.Choice.Pick(20_000, "when")));
         return world;

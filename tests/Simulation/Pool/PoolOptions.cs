@@ -13,7 +13,7 @@ internal sealed record PoolOptions(
     public bool HasStrayIo { get; init; }
 
     /// <summary>Hosts know whom they reach over the network (<see cref="SimSight"/>).</summary>
-    public bool HasHeartbeats { get; init; }
+    public bool HasProbes { get; init; }
 
     /// <summary>The pool has quick takeover, a small metadata ring, and fence agents.</summary>
     public bool IsQuick { get; init; }

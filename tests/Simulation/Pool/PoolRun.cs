@@ -41,7 +41,7 @@ internal sealed class PoolRun
             HasWatchdog = weakness != PoolWeakness.NoWatchdog,
             HasStrayIo = seed % 16 == 10 && !quick,
             IsQuick = quick,
-            HasHeartbeats = cuts,
+            HasProbes = cuts,
             HasUploads = uploads,
             HasReverts = reverts,
             HasWrongFences = wrongFences,
@@ -85,7 +85,7 @@ internal sealed class PoolRun
             new MetadataReaders(World, faulty).Begin();
         }
 
-        if (World.Options.HasHeartbeats)
+        if (World.Options.HasProbes)
         {
             new NetworkCuts(World).Begin(faulty, meanSeconds: 40);
         }
@@ -104,7 +104,7 @@ internal sealed class PoolRun
         faults.Heal();
         World.Trace(0, "all healed");
         DemandProgress();
-        if (World.Options.HasHeartbeats)
+        if (World.Options.HasProbes)
         {
             // What is asked for then says nothing of the network, and takes most of the time.
             (people.HasLeft, World.GuestPauseMilliseconds) = (true, 60_000);

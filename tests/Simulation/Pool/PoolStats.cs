@@ -47,6 +47,6 @@ internal sealed class PoolStats
         .. world.Options.IsQuick
             ? [("a deposed SPM", world.Metadata.InterimCommits > 0), ("a fenced host", Fencings > 0), ("a trim", Trims > 0),
                 ("a disk read by the SPM", Reads > 0), ("a replaced machine", Replacements > 0)] : Array.Empty<(string, bool)>(),
-        .. world.Options.HasHeartbeats ? [("an SPM that was cut off from the others", RolesMoved > 0)] : Array.Empty<(string, bool)>(),
+        .. world.Options.HasProbes ? [("an SPM that was cut off from the others", RolesMoved > 0)] : Array.Empty<(string, bool)>(),
     ];
 }

@@ -135,7 +135,7 @@ internal sealed class PoolWorld : SimWorld
     public VolumeGroup Group => Metadata.Newest;
 
     protected override string Replay =>
-        $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasHeartbeats ? " --cuts" : "")}"
+        $"./spm simulate --seed {Seed} --seeds 1 --hosts {Options.Hosts}{(Options.HasProbes ? " --cuts" : "")}"
         + $"{(Options.IsQuick ? " --quick" : "")}{(Options.HasUploads ? " --uploads" : "")}"
         + $"{(Options.HasReverts ? " --reverts" : "")}{(Options.HasWrongFences ? " --wrong-fences" : "")} --trace";
 

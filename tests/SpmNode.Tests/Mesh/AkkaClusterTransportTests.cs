@@ -32,8 +32,10 @@ public sealed class AkkaClusterTransportTests : ClusterTransportContract, IAsync
     internal override async Task<string> ServeAsync(ScriptedNode node)
     {
         var host = world.Add(node);
-        world.Spm = asker.Self;
-        await world.UntilAsync(() => world.Hosts.All(one => one.IsWith(world.Hosts)));
+        // Each host is the SPM once, so that all hosts that were served before have a connection to it.
+        Array.ForEach([.. world.Hosts], one => one.IsInCore = false);
+        world.Spm = host.Self;
+        await world.UntilAsync(() => world.Hosts.All(one => one.Reaches(host) && host.Reaches(one)));
         return host.Url;
     }
 

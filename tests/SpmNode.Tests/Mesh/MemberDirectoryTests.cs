@@ -29,15 +29,17 @@ public class MemberDirectoryTests
     }
 
     [Fact]
-    public async Task A_node_that_has_just_joined_finds_the_members_of_a_large_mesh()
+    public async Task The_core_consists_of_the_lowest_host_ids_that_have_a_member_record()
     {
         var lun = await TestDomain.LunAsync();
-        var (inside, alone) = (await JoinAsync(lun, 2), await JoinAsync(lun, 3));
-        await inside.Directory.PublishAsync(key, "127.0.0.1", 8402, reached: MeshStep.LargeMesh - 1);
-        await alone.Directory.PublishAsync(key, "127.0.0.1", 8403, reached: 0);
-        var reader = await JoinAsync(lun, 1);
-        await reader.Directory.RefreshAsync();
-        Assert.Equal(8402, Assert.Single(reader.Directory.InLargeMesh).Port);
+        List<MemberDirectory> directories = [];
+        foreach (var id in (int[])[3, 10, 11, 12, 40, 41])
+        {
+            directories.Add((await JoinAsync(lun, id)).Directory);
+            await directories[^1].PublishAsync(key, "127.0.0.1", 8400 + id, reached: 0);
+            await directories[^1].RefreshAsync();
+        }
+        Assert.Equal([true, true, true, true, true, false], directories.Select(directory => directory.IsInCore));
     }
 
     [Fact]

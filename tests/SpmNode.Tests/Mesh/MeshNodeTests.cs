@@ -22,17 +22,38 @@ public sealed class MeshNodeTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_new_SPM_joins_a_large_mesh_and_no_member_restarts()
+    public async Task Hosts_outside_the_core_send_messages_to_the_SPM_without_joining_and_connect_to_nobody_else()
     {
-        var hosts = AddHosts(MeshStep.LargeMesh);
+        var (spm, others) = (AddHosts(1)[0], AddHosts(3));
+        Array.ForEach(others, host => host.IsInCore = false);
+        world.Spm = spm.Self;
+        await world.UntilAsync(() => others.All(host => host.Reaches(spm) && spm.Reaches(host)));
+
+        await using var http = new HttpClusterTransport(TimeSpan.FromSeconds(1));
+        var answers = 0;
+        foreach (var host in others)
+        {
+            var transport = new AkkaClusterTransport(() => host.Node.System, host, http, TimeSpan.FromSeconds(20), () => answers++);
+            await transport.ExtendAsync(spm.Url, new(1, 1, 1, 1) { Volume = "v" }, default);
+        }
+        Assert.Equal(3, answers);
+        Assert.All(others, host => Assert.Equal((MeshPlace.Outside, 1), (host.Node.System!.Place, host.Node.System.Links)));
+    }
+
+    [Fact]
+    [Trait("suite", "cluster")]
+    public async Task A_former_SPM_closes_its_connections_to_all_hosts_and_the_others_keep_their_actor_systems()
+    {
+        var hosts = AddHosts(MeshStep.CoreHosts + 2);
+        Array.ForEach(hosts, host => host.IsInCore = false);
         world.Spm = hosts[0].Self;
-        await world.UntilAsync(() => hosts.All(host => host.IsWith(hosts)));
+        await world.UntilAsync(() => hosts.All(host => host.Reaches(hosts[0])));
         var systems = hosts.Select(host => host.Node.System).ToList();
 
-        var successor = world.Add(new ScriptedNode());
-        world.Spm = successor.Self;
-        await world.UntilAsync(() => successor.IsWith(hosts));
-        Assert.Equal(systems, hosts.Select(host => host.Node.System));
+        world.Spm = hosts[1].Self;
+        await world.UntilAsync(() => hosts.All(host => host == hosts[1] || host.Reaches(hosts[1]) && host.Node.System!.Links == 1));
+        Assert.NotSame(systems[0], hosts[0].Node.System);
+        Assert.Equal(systems.Skip(1), hosts.Skip(1).Select(host => host.Node.System));
     }
 
     [Fact]
@@ -59,19 +80,6 @@ public sealed class MeshNodeTests : IAsyncDisposable
         await using var http = new HttpClusterTransport(TimeSpan.FromSeconds(1));
         var transport = new AkkaClusterTransport(() => asker.Node.System, asker, http, TimeSpan.FromMinutes(5), () => Assert.Fail("no message can arrive"));
         await Assert.ThrowsAsync<Refusal>(() => transport.ExtendAsync(host.Url, new(1, 1, 1, 1), default).WaitAsync(Hang.Limit));
-    }
-
-    /// Needs two idle cores, and the thread pool's default minimum: otherwise the heartbeats fall behind and never catch up.
-    [Fact(Explicit = true)]
-    [Trait("suite", "cluster")]
-    public async Task Fifty_hosts_come_together()
-    {
-        var hosts = AddHosts(50);
-        world.Spm = hosts[17].Self;
-        var started = TimeProvider.System.GetTimestamp();
-        await world.UntilAsync(() => hosts.All(host => host.IsWith(hosts)));
-        var took = TimeProvider.System.GetElapsedTime(started);
-        TestContext.Current.TestOutputHelper!.WriteLine($"figure: 50 hosts reach each other after {took.TotalSeconds:0.0} s");
     }
 
     [Fact]

@@ -34,27 +34,16 @@ public class MeshStepTests
         Assert.IsType<MeshStep.Restart>(MeshStep.Next(outside with { Place = MeshPlace.Removed }));
         var inside = outside with { Place = MeshPlace.Inside, Spm = other.HostGeneration, SpmPeer = other };
         Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside));
-        Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayTimeout - TimeSpan.FromMilliseconds(1) }));
-        Assert.IsType<MeshStep.Restart>(MeshStep.Next(inside with { StrayedFor = MeshStep.StrayTimeout }));
+        Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside with { Stray = ("", MeshStep.StrayTimeout - TimeSpan.FromTicks(1)) }));
+        Assert.IsType<MeshStep.Restart>(MeshStep.Next(inside with { Stray = ("", MeshStep.StrayTimeout) }));
     }
 
     [Fact]
-    public void An_SPM_outside_a_large_mesh_asks_its_members_in_turn_before_it_founds_another()
+    public void A_host_outside_the_core_joins_no_mesh_but_founds_one_as_the_SPM()
     {
-        var third = new Peer(new HostGeneration(3, 1), "10.0.0.3", 8400);
-        var leading = outside with { Spm = self, InLargeMesh = [other, third], StrayedFor = TimeSpan.Zero };
-        Assert.Equal(new MeshStep.Join(other), MeshStep.Next(leading));
-        Assert.IsType<MeshStep.Stay>(MeshStep.Next(leading with { Asked = other, StrayedFor = TimeSpan.FromSeconds(14) }));
-        Assert.Equal(new MeshStep.Join(third), MeshStep.Next(leading with { Asked = other, StrayedFor = TimeSpan.FromSeconds(15) }));
-        Assert.IsType<MeshStep.Found>(MeshStep.Next(leading with { StrayedFor = MeshStep.LargeMeshTimeout }));
-    }
-
-    [Fact]
-    public void A_large_mesh_restarts_only_when_its_SPM_has_stopped_trying_to_join()
-    {
-        var inside = outside with { Place = MeshPlace.Inside, Spm = other.HostGeneration, SpmPeer = other, Members = MeshStep.LargeMesh };
-        Assert.IsType<MeshStep.Stay>(MeshStep.Next(inside with { StrayedFor = MeshStep.LargeMeshTimeout - TimeSpan.FromSeconds(1) }));
-        Assert.IsType<MeshStep.Restart>(MeshStep.Next(inside with { StrayedFor = MeshStep.LargeMeshTimeout }));
+        var beyond = outside with { IsInCore = false };
+        Assert.IsType<MeshStep.Stay>(MeshStep.Next(beyond with { Spm = other.HostGeneration, SpmPeer = other }));
+        Assert.IsType<MeshStep.Found>(MeshStep.Next(beyond with { Spm = self }));
     }
 
     /// Random leases, deaths and cut links, one host after the other: never two founders under one lease, and one mesh when all of it is over.
@@ -117,7 +106,7 @@ public class MeshStepTests
             switch (MeshStep.Next(new MeshState(
                 HostGeneration, spm, leader is null || leader == this ? null : leader.Peer,
                 Mesh is null ? MeshPlace.Outside : MeshPlace.Inside, asked, hasFounded,
-                strayedSince is { } since ? TimeSpan.FromSeconds(second - since) : null)))
+                strayedSince is { } since ? ("", TimeSpan.FromSeconds(second - since)) : null)))
             {
                 case MeshStep.Found:
                     Assert.True(founders.Count == 0 || founders.SetEquals([HostGeneration]), "two founders under one lease");

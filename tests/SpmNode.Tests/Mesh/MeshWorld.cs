@@ -86,13 +86,7 @@ sealed class MeshHost : IMeshDirectory
 
     public HostGeneration? Spm => world.Spm;
 
-    public IReadOnlyList<Peer> Others => [.. world.Hosts.Where(host => host != this).Select(host => host.Peer).OfType<Peer>()];
-
-    public IReadOnlyList<Peer> InLargeMesh =>
-    [
-        .. world.Hosts.Where(host => host != this && host.Node.System?.Members.Count >= MeshStep.LargeMesh)
-            .Select(host => host.Peer).OfType<Peer>(),
-    ];
+    public bool IsInCore { get; set; } = true;
 
     public Peer? Peer => Node.System is { } system && system.HostGeneration == Self
         ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
@@ -110,11 +104,13 @@ sealed class MeshHost : IMeshDirectory
 
     public bool Knows(string key) => world.Hosts.Any(host => host.IsKnown && host.Key.Hash == key);
 
-    /// <summary>It is in one mesh with all of them.</summary>
-    public bool IsWith(params IEnumerable<MeshHost> others) =>
-        Node.System is { Place: MeshPlace.Inside } system && others.All(other => other == this || other.Self is { } life && system.Others.TryGetValue(life, out var seen) && seen.IsReached);
+    /// <summary>It is in one mesh with all of them, and has a connection to the SPM.</summary>
+    public bool IsWith(params IEnumerable<MeshHost> others) => Node.System is { Place: MeshPlace.Inside } system
+        && others.All(other => system.Members.Contains(other.Self!.Value) && (Spm != Self && Spm != other.Self || Reaches(other)));
+
+    public bool Reaches(MeshHost other) => other == this || other.Peer is { } peer && Node.System?.Reaches(peer) == true;
 
     public string Describe() =>
         $"{Self}: {Node.System?.Place}, members {string.Join(' ', Node.System?.Members ?? new HashSet<HostGeneration>())}, "
-        + $"reached {Node.System?.Others.Values.Count(seen => seen.IsReached)}\n  {string.Join("\n  ", Log)}";
+        + $"{Node.System?.Links} links\n  {string.Join("\n  ", Log)}";
 }

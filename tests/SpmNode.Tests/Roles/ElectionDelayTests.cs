@@ -82,4 +82,17 @@ public sealed class ElectionDelayTests
 
         static TimeSpan Seconds(int seconds) => TimeSpan.FromSeconds(seconds);
     }
+
+    [Fact]
+    public void Only_four_of_239_hosts_campaign_at_once_they_are_in_different_racks_and_all_come_before_an_isolated_host()
+    {
+        var all = Enumerable.Range(1, 239).Select(host => new Candidate(host, 0, MayLead: true)).ToList();
+        var waits = all.ToLookup(
+            one => ElectionDelay.Wait(one.Host, 7, null, none, deference, 0, sick: false, one.RankAmong(all))!.Value, one => one.Host);
+
+        Assert.Equal(4, waits[TimeSpan.Zero].Count());
+        Assert.Equal(4, waits[TimeSpan.Zero].Select(host => host / 20).Distinct().Count());
+        Assert.All(waits, same => Assert.True(same.Key + deference < ElectionDelay.SickWait));
+        Assert.Equal(0, new Candidate(100, Preference: 1, MayLead: true).RankAmong(all));
+    }
 }

@@ -31,7 +31,7 @@ public sealed class IsolatedSpmTests : IAsyncDisposable
             await UntilAsync(member.SetPreferencesAsync(new HostPreferences(0, Maintenance: true)));
         }
         var epoch = role.Term!.Fence.Epoch;
-        network.Now = new NetworkView(Others: 2, Reached: 0, MostReachedElsewhere: 1);
+        network.Now = new NetworkView(Others: 2, Reached: 0, MostReachedElsewhere: 1) { ProbedAt = TimeSpan.MaxValue };
         await UntilAsync(() => role.Term is null);
         await UntilAsync(role.NextPoll);
         Assert.True((await member.SpmLease!.PeekAsync()).IsFree);
@@ -78,7 +78,5 @@ public sealed class IsolatedSpmTests : IAsyncDisposable
     sealed class Sight : INetworkView
     {
         public NetworkView? Now { get; set; }
-
-        public Task<bool[]> ProbeAsync() => Task.FromResult<bool[]>([false, false]);
     }
 }

@@ -108,31 +108,20 @@ public sealed class IsolationTests
     {
         Look(alone, 1);
         Look(whole, 1);
-        isolation.Update(now += TimeSpan.FromSeconds(1), alone);
-        isolation.Update(now += TimeSpan.FromMinutes(1), alone);
+        var stale = alone with { ProbedAt = now };
+        isolation.Update(now += TimeSpan.FromSeconds(1), stale);
+        isolation.Update(now += TimeSpan.FromMinutes(1), stale);
         Assert.Null(isolation.WhyStepDown(now));
         Look(alone, 1);
         Assert.NotNull(isolation.WhyStepDown(now));
-    }
-
-    [Fact]
-    public void One_failed_probe_among_successful_ones_moves_nothing()
-    {
-        Look(alone, 2);
-        isolation.RecordProbe(now, now, [true, true, false, false]);
-        Look(alone, 2);
-        Assert.Null(isolation.WhyStepDown(now));
     }
 
     void Look(NetworkView? sight, int seconds)
     {
         for (var second = 0; second < seconds; second++)
         {
-            isolation.Update(now += TimeSpan.FromSeconds(1), sight);
-            if (isolation.IsCutOff)
-            {
-                isolation.RecordProbe(now, now, [.. Enumerable.Range(0, sight!.Others).Select(other => other < sight.Reached)]);
-            }
+            now += TimeSpan.FromSeconds(1);
+            isolation.Update(now, sight is null ? null : sight with { ProbedAt = now });
         }
     }
 }

@@ -4,44 +4,35 @@ using OvirtSpm.Node.Roles;
 namespace OvirtSpm.SpmNode.Tests.Roles;
 
 /// <summary>The product's decisions about the network on every host of a pool, in steps of half a second. Host 0 is the SPM.</summary>
-/// <remarks>
-/// As in Akka, each host sends heartbeats to the next nine in a shuffled ring, misses one after 3 to 4.5 s, and each second passes what it
-/// knows to one random member.
-/// </remarks>
 sealed class SplitModel
 {
-    const int Sample = 9;
-
-    static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(500);
-
-    readonly Random random;
     readonly ModelHost[] hosts;
     readonly Isolation isolation = new();
-    readonly ApiProbes confirmation;
     readonly List<(TimeSpan At, Action Complete)> timeouts = [];
     Func<int, int, bool> passes = (_, _) => true;
     TimeSpan changedAt;
 
-    public SplitModel(int count, int seed)
+    /// <param name="seed">Chooses the moment at which the model is handed over, and when each host reads the reports.</param>
+    /// <param name="preferred">The hosts below this id have a preference, and so come first.</param>
+    public SplitModel(int count, int seed, int preferred = 0)
     {
-        random = new Random(seed);
-        var ring = Enumerable.Range(0, count).ToArray();
-        random.Shuffle(ring);
-        hosts = [.. Enumerable.Range(0, count).Select(id => new ModelHost(this, id, SampleOf(ring, id)))];
-        confirmation = new ApiProbes(isolation);
-        Run(seconds: 2);
-        Now += TimeSpan.FromMinutes(1);
+        var random = new Random(seed);
+        var all = Enumerable.Range(0, count).Select(id => new Candidate(id, id < preferred ? 50 : 0, MayLead: true)).ToList();
+        hosts = [.. all.Select(own => new ModelHost(this, own, all, TimeSpan.FromSeconds(-random.Next(10))))];
+        Run(seconds: 12 + random.Next(6));
     }
 
     public TimeSpan Now { get; private set; }
 
     public int Probes { get; private set; }
 
+    public int Reports { get; private set; }
+
     /// <summary>The hosts that read all reports from the storage each second.</summary>
-    public int Readers => hosts.Count(host => host.NeedsReports);
+    public int Readers => hosts.Count(host => host.Reach.NeedsReports);
 
     /// <summary>The pairs in which the first host now calls the second unreachable.</summary>
-    public int FailedPairs => hosts.Sum(host => host.Failed);
+    public int FailedPairs => hosts.Sum(host => host.Failed.Count());
 
     /// <summary>How long after the last change of the network the SPM has stepped down; null if it has not.</summary>
     public TimeSpan? SteppedDownAfter { get; private set; }
@@ -52,30 +43,21 @@ sealed class SplitModel
     /// <summary>Hosts with the same side reach each other.</summary>
     public void Split(Func<int, int> sideOf) => Connect((from, to) => sideOf(from) == sideOf(to));
 
-    /// <param name="connects">Whether the first host can open a connection to the second. Heartbeats need both directions.</param>
+    /// <param name="connects">Whether the first host can open a connection to the second.</param>
     public void Connect(Func<int, int, bool> connects) => (passes, changedAt) = (connects, Now);
-
-    /// <summary>Gossip brings a returning host's stale observations to every member.</summary>
-    public void AccuseAll() => Array.ForEach(hosts, host => host.Rumors.UnionWith(Enumerable.Range(0, hosts.Length)));
 
     public void Run(int seconds)
     {
         for (var end = Now + TimeSpan.FromSeconds(seconds); Now < end && SteppedDownAfter is null;)
         {
-            Now += Tick;
+            Now += Reachability.Pace;
             timeouts.FindAll(timeout => timeout.At <= Now).ForEach(timeout => timeout.Complete());
             timeouts.RemoveAll(timeout => timeout.At <= Now);
             Array.ForEach(hosts, host => host.Step());
-            isolation.Update(Now, hosts[0].Now);
-            confirmation.Step(Now, hosts[0]);
+            isolation.Update(Now, hosts[0].Reach.View);
             SteppedDownAfter = isolation.WhyStepDown(Now) is null ? null : Now - changedAt;
         }
     }
-
-    static int[] SampleOf(int[] ring, int id) =>
-        [.. Enumerable.Range(1, Math.Min(Sample, ring.Length - 1)).Select(step => ring[(Array.IndexOf(ring, id) + step) % ring.Length])];
-
-    bool IsLinked(int one, int other) => passes(one, other) && passes(other, one);
 
     Task<T> AfterTimeout<T>(T result)
     {
@@ -84,89 +66,43 @@ sealed class SplitModel
         return completion.Task;
     }
 
-    sealed class ModelHost : INetworkView
+    sealed class ModelHost
     {
         readonly SplitModel model;
         readonly int id;
-        readonly Dictionary<int, TimeSpan> missedAfter;
-        readonly Dictionary<int, HostHint> hints = [];
-        readonly HostProbes probes;
-        readonly NetworkReports reports = new();
         (ulong Sequence, int Count) published;
+        TimeSpan readAt;
 
-        public ModelHost(SplitModel model, int id, int[] sample)
+        public ModelHost(SplitModel model, Candidate own, List<Candidate> all, TimeSpan readAt)
         {
-            (this.model, this.id) = (model, id);
-            missedAfter = sample.ToDictionary(other => other, _ => TimeSpan.FromMilliseconds(model.random.Next(3000, 4500)));
-            probes = new HostProbes(ProbeAsync);
+            (this.model, id, this.readAt) = (model, own.Host, readAt);
+            Reach = new Reachability(ProbeAsync);
+            Reach.List(own, all.Where(other => other != own));
         }
 
-        public NetworkView? Now { get; private set; }
+        public Reachability Reach { get; }
 
-        /// <summary>The members that this host's gossip calls unreachable.</summary>
-        public HashSet<int> Rumors { get; } = [];
-
-        public bool NeedsReports => NetworkView.NeedsReports(isSpm: id == 0, probes.Answering, hints.Count);
-
-        public int Failed => Others.Count(probes.HasFailed);
-
-        IEnumerable<int> Others => Enumerable.Range(0, model.hosts.Length).Where(other => other != id);
-
-        public Task<bool[]> ProbeAsync() => model.AfterTimeout<bool[]>([.. Others.Select(other => model.IsLinked(id, other))]);
+        public IEnumerable<int> Failed => Reach.Probed.Where(Reach.HasFailed);
 
         public void Step()
         {
             var now = model.Now;
-            foreach (var other in Others)
+            if (now - readAt >= (Reach.NeedsReports ? NetworkView.ReadEvery : TimeSpan.FromSeconds(10)))
             {
-                hints[other] = HintOf(other);
+                readAt = now;
+                foreach (var other in model.hosts.Where(other => other != this))
+                {
+                    Reach.Read(now, other.id, other.published.Sequence, other.published.Count);
+                }
             }
-            Gossip();
-            probes.Step(now, hints, isSpm: id == 0);
-            model.Accusations.UnionWith(Others.Where(probes.HasFailed).Select(other => (id, other)));
-            var answering = probes.Answering;
-            if (!probes.IsSurveying && reports.IsDue(now, answering, isWhole: answering == hints.Count))
+            Reach.Step(now, spm: 0);
+            model.Accusations.UnionWith(Failed.Select(other => (id, other)));
+            if (Reach.IsReportDue(now))
             {
-                reports.Published(now, answering);
-                published = (published.Sequence + 1, answering);
+                model.Reports++;
+                published = (published.Sequence + 1, Reach.Count);
+                Reach.Published(now, published.Count);
             }
-            if (id == 0)
-            {
-                ReadReports(now);
-            }
-        }
-
-        HostHint HintOf(int other)
-        {
-            if (!missedAfter.TryGetValue(other, out var delay))
-            {
-                return Rumors.Contains(other) ? HostHint.Doubted : HostHint.Unsuspected;
-            }
-            var isLate = hints.GetValueOrDefault(other) == HostHint.Missed || model.Now - model.changedAt >= delay;
-            var isMissed = isLate && !model.IsLinked(id, other);
-            if (isMissed)
-            {
-                Rumors.Add(other);
-            }
-            return isMissed ? HostHint.Missed : HostHint.Answering;
-        }
-
-        void Gossip()
-        {
-            var partner = model.random.Next(model.hosts.Length);
-            if (model.Now.Milliseconds == 0 && partner != id && model.IsLinked(id, partner))
-            {
-                model.hosts[partner].Rumors.UnionWith(Rumors);
-            }
-        }
-
-        void ReadReports(TimeSpan now)
-        {
-            foreach (var other in Others.Where(_ => now.Milliseconds == 0))
-            {
-                reports.Read(now, other, model.hosts[other].published.Sequence, model.hosts[other].published.Count);
-            }
-            Now = NetworkView.Of([.. Others.Select(other => reports.Of(now, other, probes.IsReached(other), mayLead: true))]);
         }
 
         Task<ProbeResult> ProbeAsync(int other, bool mustConnectBack)

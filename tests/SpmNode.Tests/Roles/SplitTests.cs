@@ -1,6 +1,8 @@
+using OvirtSpm.Node.Roles;
+
 namespace OvirtSpm.SpmNode.Tests.Roles;
 
-/// <summary>R32 at every size, with Akka's sample of nine hosts.</summary>
+/// <summary>R32 at every size.</summary>
 public sealed class SplitTests
 {
     /// <summary>The other hosts poll the released lease within 2 s more.</summary>
@@ -48,7 +50,7 @@ public sealed class SplitTests
     [Theory]
     [InlineData(3)]
     [InlineData(21)]
-    [InlineData(60)]
+    [InlineData(239)]
     public void R32_an_SPM_that_accepts_no_connections_steps_down(int hosts)
     {
         var model = new SplitModel(hosts, seed: 1);
@@ -57,41 +59,48 @@ public sealed class SplitTests
         Assert.NotNull(model.SteppedDownAfter);
     }
 
-    [Theory]
-    [MemberData(nameof(Sizes))]
-    public void An_idle_pool_makes_no_probe_and_false_gossip_accuses_no_host(int hosts)
+    [Fact]
+    public void R32_an_SPM_steps_down_although_all_surveyors_are_on_its_side()
     {
-        var model = new SplitModel(hosts, seed: 1);
-        model.Run(seconds: 3);
-        Assert.Equal(0, model.Probes);
-
-        model.AccuseAll();
-        model.Run(seconds: 4);
-
-        Assert.Empty(model.Accusations);
-        Assert.InRange(model.Probes, 0, 4 * 5 * hosts);
+        var model = new SplitModel(100, seed: 1, preferred: 20);
+        model.Split(host => host < 20 ? 0 : 1);
+        model.Run(seconds: 30);
+        Assert.NotNull(model.SteppedDownAfter);
     }
 
     [Theory]
     [MemberData(nameof(Sizes))]
-    public void The_requests_of_a_lasting_split_grow_only_with_the_hosts_and_its_repair_takes_one_round_of_probes(int hosts)
+    public void An_idle_pool_writes_no_report_and_makes_about_one_probe_for_each_host_in_three_seconds(int hosts)
     {
-        var (model, apart) = (new SplitModel(hosts, seed: 1), hosts / 3);
-        var pairs = 2 * apart * (hosts - apart);
-        model.Split(host => host < hosts - apart ? 0 : 1);
-        model.Run(seconds: 16);
-        Assert.Equal(pairs, model.FailedPairs);
+        var model = new SplitModel(hosts, seed: 1);
+        var (probes, reports) = (model.Probes, model.Reports);
+        model.Run(seconds: 30);
 
+        Assert.InRange((model.Probes - probes) / 30, 1, (hosts / 3) + Reachability.Surveyors + 4);
+        Assert.Equal((reports, 1), (model.Reports, model.Readers));
+        Assert.Empty(model.Accusations);
+    }
+
+    [Theory]
+    [MemberData(nameof(Sizes))]
+    public void The_probes_reports_and_readers_of_a_split_and_its_repair_grow_only_with_the_hosts(int hosts)
+    {
+        var (model, surveyors) = (new SplitModel(hosts, seed: 1), Reachability.Surveyors + 1);
         var before = model.Probes;
-        model.Run(seconds: 4);
-        Assert.InRange((model.Probes - before) / 4, 1, 5 * hosts);
-        Assert.Equal(1 + apart, model.Readers);
+        model.Split(host => host < hosts - (hosts / 3) ? 0 : 1);
+        model.Run(seconds: 16);
+        Assert.InRange(model.FailedPairs, 2 * (hosts / 3), surveyors * hosts);
+        Assert.InRange(model.Probes - before, 1, (2 * surveyors * hosts) + (16 * 5 * surveyors));
 
-        before = model.Probes;
+        var (probes, reports) = (model.Probes, model.Reports);
+        model.Run(seconds: 6);
+        Assert.InRange((model.Probes - probes) / 6, 1, hosts + (5 * surveyors));
+        Assert.InRange(model.Reports - reports, 1, 2 * surveyors);
+        Assert.InRange(model.Readers, 2, surveyors);
+
         model.Split(_ => 0);
-        model.Run(seconds: 4);
+        model.Run(seconds: 5);
         Assert.Equal((0, 1), (model.FailedPairs, model.Readers));
-        Assert.InRange(model.Probes - before, pairs, pairs + 4 * 5 * hosts);
     }
 
     static IEnumerable<int> SeedsFor(int hosts) => Enumerable.Range(1, Math.Max(1, 240 / hosts));
