@@ -10,7 +10,7 @@ namespace OvirtSpm.DataPath.Nbd;
 internal sealed class NbdConnection(Stream stream, INbdExport export, NbdServerOptions options, NbdOrphans orphans)
 {
     readonly CancellationTokenSource gone = new();
-    readonly NbdInFlight inFlight = new(options.RequestsMax, options.BytesMax);
+    readonly NbdInFlight inFlight = new(options.RequestsMax, options.BytesMax, options.Budget);
     readonly NbdSession agreed = new();
     int ended;
     volatile bool hasLeft;

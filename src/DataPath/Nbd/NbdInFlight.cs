@@ -1,7 +1,7 @@
 namespace OvirtSpm.DataPath.Nbd;
 
 /// <summary>Limits the number and total size of one connection's requests in flight.</summary>
-internal sealed class NbdInFlight(int requestsMax, long bytesMax)
+internal sealed class NbdInFlight(int requestsMax, long bytesMax, NbdBudget budget)
 {
     readonly Lock guard = new();
     readonly TaskCompletionSource drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,7 +25,7 @@ internal sealed class NbdInFlight(int requestsMax, long bytesMax)
                 return new(false);
             }
 
-            if (requests < requestsMax && (bytes + lengthBytes <= bytesMax || bytes == 0))
+            if (requests < requestsMax && (bytes + lengthBytes <= bytesMax || bytes == 0) && budget.TryChange(bytes, bytes + lengthBytes))
             {
                 requests++;
                 bytes += lengthBytes;
@@ -44,6 +44,7 @@ internal sealed class NbdInFlight(int requestsMax, long bytesMax)
         lock (guard)
         {
             requests--;
+            budget.TryChange(bytes, bytes - lengthBytes);
             bytes -= lengthBytes;
             room?.TrySetResult();
             if (requests == 0 && closed)

@@ -17,6 +17,9 @@ public sealed record NbdServerOptions
     /// <summary>The limit on one client's payload bytes in flight. A request that would exceed it waits.</summary>
     public long BytesMax { get; init; } = 128L << 20;
 
+    /// <summary>The servers whose options are copies of these share it.</summary>
+    public NbdBudget Budget { get; init; } = new();
+
     /// <summary>The limit on extents in one block status reply.</summary>
     public int ExtentsMax { get; init; } = 1024;
 
