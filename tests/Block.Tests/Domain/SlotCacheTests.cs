@@ -202,6 +202,23 @@ public sealed class SlotCacheTests
         Assert.Equal("foreign other", await NamesAsync(host));
     }
 
+    [Fact]
+    public async Task In_a_pool_of_240_hosts_a_follower_rereads_all_slots_once_an_hour()
+    {
+        var (_, host, _) = await WarmAsync();
+        var (clock, directory) = (new ManualClock(), Directory.CreateTempSubdirectory());
+        var watch = new MetadataWatch(host, directory.FullName, clock, new ListLogger()) { CountHosts = () => 240 };
+        await watch.PollAsync();
+
+        clock.Pass(TimeSpan.FromMinutes(59));
+        var before = await CountSlotsAsync(host, watch.PollAsync);
+        clock.Pass(TimeSpan.FromMinutes(1));
+        var after = await CountSlotsAsync(host, watch.PollAsync);
+        directory.Delete(recursive: true);
+
+        Assert.Equal((0, 1), (before, after));
+    }
+
     /// <returns>An SPM, and another host that has read the slot of the disk "db".</returns>
     static async Task<(TestTerm Term, PoolDomain Host, VolumeInfo Disk)> WarmAsync()
     {

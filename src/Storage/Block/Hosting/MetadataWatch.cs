@@ -10,8 +10,11 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
 {
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
 
-    /// <summary>How often all slots are reread. That finds damage, and changes without a commit, such as a new name.</summary>
+    /// <summary>How often the archive gets the changes of slots that need no commit, such as a new name.</summary>
     static readonly TimeSpan SlotInterval = TimeSpan.FromMinutes(1);
+
+    /// <summary>How many hosts besides the SPM reread all slots in one interval. That finds damage and other programs' writes.</summary>
+    const int Rereaders = 4;
 
     /// <summary>An archive contains every slot, so a large domain is archived less often: with 1,900 volumes, once a minute.</summary>
     static readonly TimeSpan IntervalPerVolume = TimeSpan.FromMilliseconds(30);
@@ -21,6 +24,9 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
     MetadataArchive? last;
     long archivedAt;
     long? rereadAt;
+
+    /// <summary>The number of hosts that share the rereading with this one; 1 for the SPM.</summary>
+    public Func<int> CountHosts { get; init; } = () => 1;
 
     /// <summary>Shares this loop's reads of the labels.</summary>
     public DeviceWatch? Devices { get; init; }
@@ -45,11 +51,12 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
         {
             labelWarnings = LogNew(labelWarnings, await CheckLabelsAsync());
             await (Devices is null ? Task.CompletedTask : CheckDevicesAsync(Devices));
-            var rereadAll = rereadAt is not { } then || clock.GetElapsedTime(then) >= SlotInterval;
-            if ((rereadAll || clock.GetElapsedTime(archivedAt) >= IntervalPerVolume * (last?.Slots.Count ?? 0))
+            var rereadAll = rereadAt is not { } then || clock.GetElapsedTime(then) >= SlotInterval * Math.Max(1, CountHosts() / Rereaders);
+            var areSlotsDue = rereadAll || clock.GetElapsedTime(archivedAt) >= SlotInterval;
+            if ((areSlotsDue || clock.GetElapsedTime(archivedAt) >= IntervalPerVolume * (last?.Slots.Count ?? 0))
                 && await MetadataReader.SettleAsync(domain.ReadMetadataAsync) is { Group: { } group, Problem: null }
                 && group.Uuid == domain.Group.Uuid
-                && (rereadAll || group.Version != last?.Group.Version))
+                && (areSlotsDue || group.Version != last?.Group.Version))
             {
                 archiveWarnings = LogNew(archiveWarnings, Archive(await DomainView.UpdateAsync(domain, group, rereadAll)));
                 archivedAt = clock.GetTimestamp();

@@ -1,5 +1,6 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Guests;
+using OvirtSpm.Leases.HostId;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Libvirt;
 using OvirtSpm.Linux.Maps;
@@ -84,6 +85,8 @@ static class VolumeGroupParts
         var metadata = new MetadataWatch(domain, ArchiveFiles.DirectoryOf(options.State), ThisHost.BootClock, log)
         {
             Devices = devices, ReadDetached = dataPath.HasRings ? RingLabels.ReadAsync : null,
+            CountHosts = () => node.Leader() is LeaderRoute.Here
+                ? 1 : membership.Keeper?.Hosts.Snapshot().Count(host => host.State == HostState.Live) ?? 1,
         };
         var imager = new QemuImager(domain, new UnixVolumeServer(), node.Sockets, ThisHost.BootClock);
         var volumes = new VolumeGroupHost(
