@@ -70,6 +70,9 @@ public sealed record GuestRecordReply(
 {
     /// <summary>Changes with each start.</summary>
     public Guid Run { get; init; }
+
+    /// <summary>The hosts that have defined a guest which has no host yet.</summary>
+    public IReadOnlyList<string>? DefinedOn { get; init; }
 }
 
 public enum RecordAction

@@ -95,6 +95,11 @@ sealed class GuestRecords(
         var inUse = record.IsRunning ? (record.RunDisks ?? []).Select(id => $"{id}") : [];
         described = described with { Disks = [.. described.Disks.Union(inUse)] };
         var isDefined = LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name))?.Uuid == guest.Uuid;
-        return new(described, [.. drives], [.. (record.Snapshots ?? []).Select(one => one.Entry)], isDefined) { Run = record.Run };
+        // The record lacks a definition that virsh has created in the last seconds.
+        var definedOn = (record.DefinedOn ?? []).Union(isDefined ? [host.Membership.Identity.Name] : []);
+        return new(described, [.. drives], [.. (record.Snapshots ?? []).Select(one => one.Entry)], isDefined)
+        {
+            Run = record.Run, DefinedOn = record.Host is null ? [.. definedOn] : null,
+        };
     }
 }

@@ -29,6 +29,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly GuestExport export;
     readonly SavedGuests saved;
     readonly GuestAutostart autostart;
+    readonly LocalTidying tidying;
 
     public GuestDefinitions(
         AttachmentService disks, DomainDisks poolDisks, SavedGuests saved, OtherDomains others, GuestFolder folder, RestartHost restarts)
@@ -44,7 +45,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
         (inventory, export) = (new(host, store, sources, others, silence, folder), new(sources, runs, local, gate, folder));
         autostart = new(host, store, runs, local, folder);
-        var tidying = new LocalTidying(host, store, local, registration, autostart, folder);
+        tidying = new(host, store, local, registration, autostart, folder);
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, new(host, poolDisks, folder), folder);
         var starts = new GuestStarts(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
@@ -289,6 +290,7 @@ sealed class GuestDefinitions : IGuestDefinitions
                 {
                     notes.Warnings.Add(DefinitionUpkeep.EditAdvice(guest));
                 }
+                await tidying.TryNoteDefinitionAsync(guest);
                 return new(notes.AddTo(guest.Describe()));
             case DefinitionAction.SetDisk when step.Names is [var target]:
                 return await PublishAsync(await registration.SetDiskAsync(guest, target, notes), notes);

@@ -60,6 +60,9 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <inheritdoc cref="DefinitionReply.Home"/>
     public string? Home { get; init; }
 
+    /// <summary>H34: the hosts whose libvirt has got a definition while the guest had no host. Only they can have edits.</summary>
+    public IReadOnlyList<string>? DefinedOn { get; init; }
+
     /// <summary>H33: oldest first.</summary>
     public IReadOnlyList<StoredSnapshot>? Snapshots { get; init; }
 

@@ -154,13 +154,14 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     async Task<DomainXml?> EditsOfAsync(RegisteredGuest guest, DomainXml local)
     {
         var portable = await sources.MakePortableAsync(local, guest.Definition);
-        if (PlainFingerprint(portable) == PlainFingerprint(guest.Definition) || IsAsWritten(local, portable))
+        var print = PlainFingerprint(portable);
+        if (print == PlainFingerprint(guest.Definition) || IsAsWritten(local, portable))
         {
             return null;
         }
         // A disk that has moved to another kind of domain has other driver options than the stored element.
         var rendered = await sources.TryRenderAsync(guest.Definition);
-        var isSame = rendered is not null && PlainFingerprint(portable) == PlainFingerprint(await sources.MakePortableAsync(rendered));
+        var isSame = rendered is not null && print == PlainFingerprint(await sources.MakePortableAsync(rendered));
         return isSame ? null : portable;
     }
 

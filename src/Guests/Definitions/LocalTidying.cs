@@ -24,6 +24,7 @@ sealed class LocalTidying(
             states.Remove(guest.Uuid);
             return;
         }
+        await TryNoteDefinitionAsync(guest);
         var (written, state) = (File.GetLastWriteTimeUtc(file), states.GetValueOrDefault(guest.Uuid));
         if ((state.Written, state.Host, state.Run) != (written, guest.Valid.Host, guest.Valid.Run))
         {
@@ -37,6 +38,23 @@ sealed class LocalTidying(
         }
         var isHandled = isOwn ? await TrySaveEditsAsync(guest) : await TryRemoveLeftoverAsync(guest);
         states[guest.Uuid] = state with { IsHandled = isHandled };
+    }
+
+    /// <summary>Lets a clone or a start find this host's edits of a guest that has no host yet.</summary>
+    public async Task TryNoteDefinitionAsync(RegisteredGuest guest)
+    {
+        try
+        {
+            if (host.Membership.Version.HasRisen && host.Membership.IsValid && WithThisHost(guest) is not null)
+            {
+                await store.ChangeAsync(guest, WithThisHost);
+            }
+        }
+        catch (Exception failed) when (Defects.IsExpected(failed))
+        {
+            // The next step tries again.
+            DiagnosticLog.Tasks.Debug($"this host's definition of guest '{guest.Name}' is not noted in its record: {failed.Message}");
+        }
     }
 
     /// <returns>What keeps a leftover definition; null if nothing does, or if it has edits, which are reported anyway.</returns>
@@ -81,6 +99,15 @@ sealed class LocalTidying(
     }
 
     string Self => host.Membership.Identity.Name;
+
+    GuestRecord? WithThisHost(RegisteredGuest guest)
+    {
+        if (guest.Record is not { Host: null, IsMoving: false } record || record.DefinedOn?.Contains(Self) == true)
+        {
+            return null;
+        }
+        return record with { DefinedOn = [.. record.DefinedOn ?? [], Self] };
+    }
 
     async Task<bool> TryRemoveLeftoverAsync(RegisteredGuest guest)
     {

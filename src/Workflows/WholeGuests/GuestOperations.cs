@@ -33,7 +33,11 @@ sealed class GuestOperations(string self) : IGuestOperations
         switch (request)
         {
             case CloneGuestRequest clone:
-                result = await new GuestClone(context, await guest.SaveEditsAsync(), clone).RunAsync();
+                if (await guest.SaveEditsAsync())
+                {
+                    guest = await WholeGuest.ReadAsync(context, self, $"{guest.Reply.Uuid}");
+                }
+                result = await new GuestClone(context, guest, clone).RunAsync();
                 break;
             case DeleteGuestRequest deletion:
                 await new GuestDeletion(context, guest, deletion).RunAsync();

@@ -91,17 +91,19 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
     }
 
     /// <summary>H34: has the guest's own host save its edits now, before the record's definition is used elsewhere.</summary>
-    /// <remarks>A guest that has never run has no host, so any host may have edited it.</remarks>
-    public async Task<WholeGuest> SaveEditsAsync()
+    /// <remarks>A guest that has never run has no host, so the hosts that have defined it are asked.</remarks>
+    /// <returns>Whether a host was asked, so that the record may have changed.</returns>
+    public async Task<bool> SaveEditsAsync()
     {
-        if (Reply.State != DefinitionReply.Stopped)
+        var editors = Reply.Host is { } own ? [own] : record.DefinedOn ?? [];
+        if (Reply.State != DefinitionReply.Stopped || editors is [])
         {
-            return this;
+            return false;
         }
         var hosts = (await AskAsync(null, node => node.HostsAsync())).Where(PoolHosts.MayAnswer).Select(host => host.Name);
-        await PoolHosts.CollectAsync<RecordStepReply>(context.ConnectAsNode, url, hosts.Where(host => host == (Reply.Host ?? host)),
+        await PoolHosts.CollectAsync<RecordStepReply>(context.ConnectAsNode, url, hosts.Intersect(editors),
             async node => [await node.RecordStepAsync($"{Reply.Uuid}", new(RecordAction.SaveEdits))]);
-        return await ReadAsync(context, url, $"{Reply.Uuid}");
+        return true;
     }
 
     /// <inheritdoc cref="OtherUsers.FindAsync"/>

@@ -220,6 +220,22 @@ public sealed class WholeGuestTests : IAsyncLifetime
         Assert.Equal(few, await CountRequestsAsync());
     }
 
+    [Theory]
+    [InlineData(null, 0)]
+    [InlineData(TestNode.Name, 1)]
+    public async Task Only_the_hosts_that_have_defined_a_guest_without_a_host_are_asked_for_edits(string? definedOn, int requests)
+    {
+        var command = new TestCommand(world.Nodes);
+        var record = new GuestRecordReply(guest.Describe() with { Host = null }, [], [], IsDefinedHere: false)
+        {
+            DefinedOn = definedOn is null ? [] : [definedOn],
+        };
+
+        await new WholeGuest(command.Context, world.Nodes[0].Url, record).SaveEditsAsync();
+
+        Assert.Equal(requests, command.Sent.Count(request => request.StartsWith("POST", StringComparison.Ordinal)));
+    }
+
     async Task PrepareAsync()
     {
         world.Connect();
