@@ -6,7 +6,8 @@ namespace OvirtSpm.Guests.Definitions;
 /// <remarks>A start leaves a definition on its host, which stays when the guest is retired or renamed on another one.</remarks>
 sealed class DefinitionClashes(GuestFolder folder)
 {
-    Index? last;
+    /// <summary>Each of hundreds of guests is checked every 30 s, so the files are read only after a change.</summary>
+    readonly FolderReading<Index> reading = new(Read);
 
     /// <summary>Whether a definition is the current one of this guest, after <c>virsh domrename</c>.</summary>
     public static bool IsRename(DomainXml local, RegisteredGuest guest) => IsRename(EntryOf(local), guest);
@@ -21,7 +22,7 @@ sealed class DefinitionClashes(GuestFolder folder)
         {
             return null;
         }
-        var index = Read();
+        var index = reading.Of(LibvirtFiles.DefinitionFolder(folder.Root));
         if (index.ByUuid[guest.Uuid].Concat(index.ByName[guest.Name]).FirstOrDefault(one => !Matches(one, guest)) is not { } clash)
         {
             return null;
@@ -43,22 +44,13 @@ sealed class DefinitionClashes(GuestFolder folder)
 
     static Entry EntryOf(DomainXml domain) => new(domain.Name, domain.Uuid, PortableXml.RevisionOf(domain));
 
-    /// <summary>Each of hundreds of guests is checked every 30 s, so the files are read only after a change.</summary>
-    Index Read()
+    static Index Read(string definitions)
     {
-        var scan = new DomainScan(LibvirtFiles.DefinitionFolder(folder.Root));
-        var modified = scan.Modified;
-        // A second change within the resolution of the file system's clock would leave the time as it is.
-        if (last is { } known && known.Modified == modified && known.ReadAt - modified > TimeSpan.FromSeconds(1))
-        {
-            return known;
-        }
-        var readAt = DateTime.UtcNow;
-        var entries = scan.Read().ConvertAll(EntryOf);
-        return last = new Index(modified, readAt, entries.ToLookup(one => one.Name), entries.ToLookup(one => one.Uuid));
+        var entries = LibvirtFiles.In(definitions, "*.xml").ConvertAll(EntryOf);
+        return new Index(entries.ToLookup(one => one.Name), entries.ToLookup(one => one.Uuid));
     }
 
     sealed record Entry(string Name, Guid Uuid, string? Revision);
 
-    sealed record Index(DateTime Modified, DateTime ReadAt, ILookup<string, Entry> ByName, ILookup<Guid, Entry> ByUuid);
+    sealed record Index(ILookup<string, Entry> ByName, ILookup<Guid, Entry> ByUuid);
 }

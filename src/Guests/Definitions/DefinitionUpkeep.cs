@@ -23,6 +23,7 @@ sealed class DefinitionUpkeep(
 
     readonly LiveHost host = disks.Host;
     readonly ConcurrentDictionary<(Guid Volume, string What), string> problems = [];
+    readonly SettledGuests settled = new(disks.Host, folder);
 
     /// <summary>The guest volumes that had no valid record in the last round.</summary>
     HashSet<Guid> missing = [];
@@ -96,10 +97,17 @@ sealed class DefinitionUpkeep(
         missing = [.. guests.Where(guest => guest.Record is null).Select(guest => guest.Volume.Uuid)];
         var own = DiskMap.Of(all);
         var due = guests.Where(guest => guest.Record is not null || missingBefore.Contains(guest.Volume.Uuid)).ToList();
+        // A mark of a double, and a problem, can end without a change of the guest.
+        var (hasDoubles, troubled) = (runs.Traces.HasDoubleMarks, TroubledBy(Publishing, Completing, Doubled));
+        var unchanged = due.FindAll(guest => !hasDoubles && !troubled.Contains(guest.Volume.Uuid) && settled.Contains(guest, own));
+        settled.KeepOnly(unchanged);
+        unchanged.ForEach(guest => CheckForClash(guest));
+        due = [.. due.ExceptBy(unchanged.Select(guest => guest.Volume.Uuid), guest => guest.Volume.Uuid)];
         var spread = due.Where(guest => NeedsOtherDomains(guest, own)).ToList();
         var round = sources.ForRound(spread.Select(guest => guest.Definition));
-        var formerRecords = host.Upgrades.IsDone(Upgrade.Records) || !host.Membership.IsValid ? null : new FormerRecords(store, round);
-        HashSet<string> examined = [];
+        var isUpgraded = host.Upgrades.IsDone(Upgrade.Records);
+        var formerRecords = isUpgraded || !host.Membership.IsValid ? null : new FormerRecords(store, round);
+        HashSet<string> examined = [.. formerRecords is null ? [] : unchanged.Select(guest => guest.Valid.Xml)];
         // Each guest takes its turn once its own domains have answered, so a domain that hangs delays no other guest.
         var turns = due.ExceptBy(spread.Select(guest => guest.Volume.Uuid), guest => guest.Volume.Uuid).Select(Task.FromResult)
             .Concat(spread.Select(guest => AwaitDomainsAsync(guest, all, round)));
@@ -107,6 +115,11 @@ sealed class DefinitionUpkeep(
         {
             var guest = await ready;
             await PublishAsync(guest, all, round);
+            if (!problems.ContainsKey((guest.Volume.Uuid, Publishing)) && (isUpgraded || formerRecords is not null)
+                && Correction(guest) is null)
+            {
+                settled.Note(guest, own);
+            }
             CheckForClash(guest);
             // Without its disks, it is unknown whether the record lacks anything.
             if (formerRecords is not null && !problems.ContainsKey((guest.Volume.Uuid, Publishing)))
@@ -124,7 +137,10 @@ sealed class DefinitionUpkeep(
         {
             host.Upgrades.Complete(Upgrade.Records);
         }
-        await doubles.RecheckAsync(own);
+        if (hasDoubles)
+        {
+            await doubles.RecheckAsync(own);
+        }
         foreach (var name in folder.Published.Except(guests.Select(guest => guest.Name)))
         {
             await WithdrawAsync(name);
@@ -140,9 +156,6 @@ sealed class DefinitionUpkeep(
     /// <summary>G10: the revision stays, because a new one would keep <c>virsh start</c> from starting the guest on any host.</summary>
     async Task TryCorrectErrorPolicyAsync(RegisteredGuest guest)
     {
-        static GuestRecord? Correction(RegisteredGuest now) =>
-            now.Record is { IsMoving: false } record && PortableXml.WritableDisks(now.Definition).Any(ErrorPolicy.NeedsCorrection)
-                ? record with { Xml = $"{ErrorPolicy.Corrected(now.Definition).Root}" } : null;
         try
         {
             if (host.Membership.IsValid && Correction(guest) is not null)
@@ -156,6 +169,10 @@ sealed class DefinitionUpkeep(
             DiagnosticLog.Tasks.Debug($"the error policy of guest '{guest.Name}' is not corrected in its record: {failed.Message}");
         }
     }
+
+    static GuestRecord? Correction(RegisteredGuest now) =>
+        now.Record is { IsMoving: false } record && PortableXml.WritableDisks(now.Definition).Any(ErrorPolicy.NeedsCorrection)
+            ? record with { Xml = $"{ErrorPolicy.Corrected(now.Definition).Root}" } : null;
 
     static bool NeedsOtherDomains(RegisteredGuest guest, DiskMap own)
     {
@@ -183,8 +200,22 @@ sealed class DefinitionUpkeep(
         return guest;
     }
 
-    Task SaveAllAsync() =>
-        Task.WhenAll(store.Seen.Where(guest => runs.IsDue(guest.Uuid)).Select(guest => TryAsync(guest, Saving, async () =>
+    /// <returns>The volumes of the guests that have one of these problems.</returns>
+    HashSet<Guid> TroubledBy(params string[] kinds) =>
+        [.. problems.Select(problem => problem.Key).Where(key => kinds.Contains(key.What)).Select(key => key.Volume)];
+
+    Task SaveAllAsync()
+    {
+        var (unfinished, troubled) = (runs.Traces.UnfinishedRuns, TroubledBy(Saving));
+        if (unfinished.Count == 0 && troubled.Count == 0)
+        {
+            return Task.CompletedTask;
+        }
+        var own = store.Seen.Where(guest => unfinished.Contains(guest.Uuid) || troubled.Contains(guest.Volume.Uuid));
+        return Task.WhenAll(own.Where(guest => runs.IsDue(guest.Uuid)).Select(SaveAsync));
+    }
+
+    Task SaveAsync(RegisteredGuest guest) => TryAsync(guest, Saving, async () =>
     {
         try
         {
@@ -199,13 +230,15 @@ sealed class DefinitionUpkeep(
                 throw;
             }
         }
-    })));
+    });
 
     /// <summary>The failure of one guest is reported after the others have been checked.</summary>
     async Task CheckEditsAsync()
     {
         Refusal? failure = null;
-        foreach (var guest in store.Seen.Where(guest => guest.Record is { IsMoving: false }))
+        var (isDefined, troubled) = (runs.Traces.FindDefinitions(), TroubledBy(Blocked, Edits, Redefined, Leftover, Stays));
+        var own = store.Seen.Where(guest => isDefined(guest) || troubled.Contains(guest.Volume.Uuid));
+        foreach (var guest in own.Where(guest => guest.Record is { IsMoving: false }))
         {
             try
             {

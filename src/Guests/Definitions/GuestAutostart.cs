@@ -47,8 +47,13 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
             return;
         }
         Refusal? failure = null;
+        var isFlagged = runs.Traces.FindAutostarts();
         foreach (var guest in store.Seen.Where(guest => guest.Record is { IsMoving: false }))
         {
+            if (!isFlagged(guest) && !(guest.Record!.StartsAtBoot && guest.Record.Host == Self))
+            {
+                continue;
+            }
             try
             {
                 await FollowFlagAsync(guest);

@@ -19,6 +19,8 @@ sealed class GuestRuns(
 
     string Self => host.Membership.Identity.Name;
 
+    public LocalTraces Traces { get; } = new(folder, disks.Host.Membership.Identity.BootId);
+
     public bool IsOpen(Guid guest) => Read(guest) is { Phase: not RunPhase.Ended };
 
     /// <summary>Whether the guest runs on this host, and saves its firmware state to this record.</summary>

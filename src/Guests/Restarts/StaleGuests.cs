@@ -9,7 +9,8 @@ sealed class StaleGuests(LiveHost host, DefinitionStore store, GuestRuns runs, H
 {
     public async Task DestroyAllAsync()
     {
-        foreach (var seen in store.Seen.Where(IsStale).ToList())
+        var open = runs.Traces.UnfinishedRuns;
+        foreach (var seen in store.Seen.Where(guest => open.Contains(guest.Uuid) && IsStale(guest)).ToList())
         {
             var guest = await store.ReadAsync(seen.Volume);
             if (IsStale(guest) && await held.AllAsync(guest.Definition, fence: null) is [var holder, ..])
