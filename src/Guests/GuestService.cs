@@ -16,9 +16,6 @@ sealed class GuestService(
     /// <summary>A threshold that no write passes.</summary>
     public const long Never = long.MaxValue / 2;
 
-    /// <summary>Libvirt guests are polled, because libvirt has no event for <c>virsh blockresize</c> or an external snapshot.</summary>
-    static readonly TimeSpan LibvirtPoll = TimeSpan.FromSeconds(5);
-
     /// <summary>
     /// The maximum length of a guest name, the same as for a file name. Even percent-encoded, it fits into an HTTP request line.
     /// </summary>
@@ -47,6 +44,9 @@ sealed class GuestService(
 
     /// <summary>Null where guests are watched only through QMP sockets.</summary>
     public ILibvirt? Libvirt { get; init; }
+
+    /// <summary>Raised when a guest is watched or forgotten, or its state is not like the last one. Handlers must not block.</summary>
+    public event Action? Changed;
 
     public IReadOnlyList<GuestReply> Guests() => [.. guests.Values.Select(guest => guest.Describe()).OrderBy(guest => guest.Name, StringComparer.Ordinal)];
 
@@ -85,6 +85,7 @@ sealed class GuestService(
             Kept().Add(begun);
             Write();
         }
+        Changed?.Invoke();
         return guest.Describe();
     }
 
@@ -124,6 +125,7 @@ sealed class GuestService(
                 }
             }
         }
+        Changed?.Invoke();
     }
 
     public async Task ForgetAsync(string name)
@@ -138,6 +140,7 @@ sealed class GuestService(
             }
             Write();
         }
+        Changed?.Invoke();
         await (guest?.StopAsync() ?? Task.CompletedTask);
     }
 
@@ -286,11 +289,7 @@ sealed class GuestService(
         var options = GuestWatchOptions.Default with { Pauses = pauses };
         GrowthRule rule = Decide;
         var monitor = MonitorOf(qmp);
-        if (monitor is not null)
-        {
-            options = options with { PollInterval = LibvirtPoll };
-        }
-        else if (isBorrowed)
+        if (monitor is null && isBorrowed)
         {
             monitor = new BorrowedMonitor(transport(qmp), clock);
             options = options with { PollInterval = BorrowedMonitor.PollInterval };
@@ -303,6 +302,15 @@ sealed class GuestService(
             FindLost = node => node.OpenPath is { } path ? LostVolumeAt(path) : null,
         };
         watch.Changed += new GuestPauses(name, clock, History).OnChanged;
+        var last = watch.State;
+        watch.Changed += state =>
+        {
+            if (!state.IsLike(last))
+            {
+                last = state;
+                Changed?.Invoke();
+            }
+        };
         return new MonitoredGuest(name, qmp, watch, DescribeGrowth, GrowsAlone, log);
     }
 

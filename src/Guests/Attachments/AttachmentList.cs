@@ -14,6 +14,9 @@ sealed class AttachmentList(string directory, Guid boot, ILogger log)
     readonly Lock gate = new();
     ImmutableList<Attachment>? all;
 
+    /// <summary>Handlers must not block.</summary>
+    public event Action? Changed;
+
     public ImmutableList<Attachment> All
     {
         get
@@ -63,6 +66,7 @@ sealed class AttachmentList(string directory, Guid boot, ILogger log)
             {
                 FileReplacement.WriteUnflushed(path, JsonSerializer.Serialize(new Kept(boot, next), WireJson.Options));
                 all = next;
+                Changed?.Invoke();
             }
         }
     }

@@ -9,7 +9,7 @@ namespace OvirtSpm.Guests.Attachments;
 /// <summary>The attachment API, and the background loop that completes migrations, detaches and size updates.</summary>
 sealed class ManagedDisks(AttachmentService disks) : IAttachments
 {
-    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromMilliseconds(500), Retry = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(5), Retry = TimeSpan.FromSeconds(1);
 
     readonly LiveHost host = disks.Host;
     readonly OutgoingDisks outgoing = new(disks);
@@ -118,14 +118,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     public Task RunAsync(CancellationToken stop)
     {
         var hasRepairedLinks = false;
-        return host.Loops.EveryAsync("attachments", () => disks.List.All.IsEmpty ? Idle : Busy, StartJobsAsync, stop);
+        return disks.OnChangeAsync("attachments", NextPause, StartJobsAsync, stop);
 
         Task StartJobsAsync()
         {
-            if (!disks.IsReady)
-            {
-                return Task.CompletedTask;
-            }
             if (!hasRepairedLinks)
             {
                 hasRepairedLinks = true;
@@ -162,6 +158,12 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             return Task.CompletedTask;
         }
     }
+
+    /// <summary>A migration, a task and a job progress without an event, so they are polled.</summary>
+    TimeSpan NextPause() => work.IsEmpty && !disks.List.All.Exists(IsUnsettled) ? Idle : Busy;
+
+    static bool IsUnsettled(Attachment one) => one.IsLeaving || one is { HasEnded: true, IsCovered: false } or { Expiry: not null }
+        or { State: AttachmentState.Incoming, HasEnded: false };
 
     static string? Objection(AttachRequest request) =>
         request.As != "image" ? $"a disk can only be attached as 'image', not as '{request.As}'."

@@ -10,13 +10,27 @@ sealed class GuestFollower(
     AttachmentService disks, GuestAttachments attachments, GuestStop stop, PlugLock plugging, SavedGuests saved,
     GuestDefinitions definitions)
 {
-    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(1), AskAgain = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(5), AskAgain = TimeSpan.FromSeconds(1);
+
+    /// <summary>How soon a guest is polled again if its last poll has left something to do, or its attachments have changed.</summary>
+    static readonly TimeSpan PollAgain = TimeSpan.FromSeconds(4);
 
     readonly LiveHost host = disks.Host;
     Dictionary<string, Check> checks = [];
+    bool hasUnsettled;
 
     public Task RunAsync(CancellationToken ending) =>
-        disks.EveryAsync("following libvirt's guests", () => checks.Count > 0 ? Busy : Idle, () => StartChecksAsync(ending), ending);
+        disks.OnChangeAsync("following libvirt's guests", NextPause, () => StartChecksAsync(ending), ending);
+
+    /// <summary>A poll that finds no change wakes nothing, and is followed in the next round.</summary>
+    TimeSpan NextPause()
+    {
+        if (checks.Values.Any(check => !check.Running.IsCompleted))
+        {
+            return Busy;
+        }
+        return hasUnsettled ? AskAgain : Idle;
+    }
 
     /// <summary>It waits for no check, so that one guest delays no other. It fails while the last check of any guest has failed.</summary>
     Task StartChecksAsync(CancellationToken ending)
@@ -25,7 +39,26 @@ sealed class GuestFollower(
         var attached = disks.List.All.Where(one => one is { IsLibvirt: true, HasEnded: false }).Select(one => one.Guest);
         checks = attached.Union(states.Keys).ToDictionary(
             guest => guest, guest => NextCheck(guest, checks.GetValueOrDefault(guest), states.GetValueOrDefault(guest), ending));
+        PollUnsettledGuests();
         return checks.Values.Select(check => check.Outcome).FirstOrDefault(outcome => outcome is { IsFaulted: true }) ?? Task.CompletedTask;
+    }
+
+    void PollUnsettledGuests()
+    {
+        var attached = disks.List.All.ToLookup(one => one.Guest);
+        hasUnsettled = false;
+        foreach (var (guest, check) in checks)
+        {
+            if (check.Following is { IsCompletedSuccessfully: true, Result: { } settled } && settled.SequenceEqual(attached[guest]))
+            {
+                continue;
+            }
+            hasUnsettled = true;
+            if (check.Following is { IsCompletedSuccessfully: true } && host.Clock.GetElapsedTime(check.BeganAt) >= PollAgain)
+            {
+                host.Guests.At(guest).Watch?.PollNow();
+            }
+        }
     }
 
     Dictionary<string, GuestState> StatesOfWatchedGuests() => host.Guests.Watches()
@@ -47,7 +80,11 @@ sealed class GuestFollower(
         {
             return last;
         }
-        return new Check(RestAfterAsync(FollowPollAsync(guest, state), TimeSpan.Zero, ending), state.Files, last?.Outcome);
+        var following = FollowPollAsync(guest, state);
+        return new Check(RestAfterAsync(following, TimeSpan.Zero, ending), state.Files, last?.Outcome)
+        {
+            Following = following, BeganAt = host.Clock.GetTimestamp(),
+        };
     }
 
     async Task RestAfterAsync(Task step, TimeSpan rest, CancellationToken ending)
@@ -87,22 +124,23 @@ sealed class GuestFollower(
     }
 
     /// <summary>Runs after each poll of a guest: records external snapshots, and detaches unplugged disks.</summary>
-    async Task FollowPollAsync(string guest, GuestState state)
+    /// <returns>The attachments that agree with the poll; null if something remains to be done.</returns>
+    async Task<IReadOnlyList<Attachment>?> FollowPollAsync(string guest, GuestState state)
     {
         stop.ForgetStarting(guest);
         disks.List.Update(disks.List.All.FindAll(one => one.Guest == guest), one => WithCover(one, state));
         var open = VolumesAt(state.Files);
         AdmitAgain(state.Files);
-        if (disks.List.All.Exists(one => one.Guest == guest && IsCurrentWriter(one)))
-        {
-            // Ignore errors: marking fails while libvirt is busy with the domain, and is retried after the next poll.
-            await saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        var own = disks.List.All.FindAll(one => one.Guest == guest);
+        var marking = own.Exists(IsCurrentWriter) ? saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value) : Task.CompletedTask;
+        // Ignore errors: marking fails while libvirt is busy with the domain, and is retried after the next poll.
+        await marking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume) && MustBeOpen(one));
         if (!missing.IsEmpty && !plugging.IsHeld)
         {
             await ReleaseMissingAsync(guest, missing);
         }
+        return marking.IsCompletedSuccessfully && own.TrueForAll(one => one.HasEnded || open.Contains(one.Volume)) ? own : null;
     }
 
     static bool IsCurrentWriter(Attachment one) => one is { HasEnded: false, State: AttachmentState.Writer };
@@ -170,6 +208,11 @@ sealed class GuestFollower(
     /// <param name="Files">The files of the poll that the check is for. Each poll has a list of its own.</param>
     sealed record Check(Task Running, object? Files, Task? Previous)
     {
+        /// <summary>Null unless the check is for a poll.</summary>
+        public Task<IReadOnlyList<Attachment>?>? Following { get; init; }
+
+        public long BeganAt { get; init; }
+
         /// <summary>The last check of this guest that has ended.</summary>
         public Task? Outcome => Running.IsCompleted ? Running : Previous;
     }

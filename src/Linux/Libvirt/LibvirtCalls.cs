@@ -87,6 +87,9 @@ static unsafe partial class LibvirtCalls
     public static partial nint virDomainGetXMLDesc(nint domain, uint flags);
 
     [LibraryImport(Library)]
+    public static partial nint virDomainGetName(nint domain);
+
+    [LibraryImport(Library)]
     public static partial int virDomainListGetStats(nint* domains, uint stats, out StatsRecord** records, uint flags);
 
     [LibraryImport(Library)]

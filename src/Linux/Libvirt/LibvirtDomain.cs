@@ -64,6 +64,10 @@ sealed unsafe class LibvirtDomain : SafeHandle
         Register(DeviceRemovedEvent, (delegate* unmanaged<nint, nint, nint, nint, void>)&OnDevice);
     }
 
+    /// <summary>Reports the changes of the domain's status file as events, until the result is disposed.</summary>
+    public IDisposable Follow(StatusFiles files) =>
+        files.Watch(Marshal.PtrToStringUTF8(virDomainGetName(handle))!, () => events.Writer.TryWrite(new GuestEvent.DisksChanged()));
+
     public (int State, int Reason) State()
     {
         Check(virDomainGetState(handle, out var state, out var reason, 0), "domstate");

@@ -10,9 +10,10 @@ using static OvirtSpm.Linux.Libvirt.LibvirtCalls;
 namespace OvirtSpm.Linux.Libvirt;
 
 /// <summary>A guest monitoring session over libvirt's API. Images have libvirt's names, such as <c>vda[3]</c>.</summary>
-sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSession, IDisposable
+sealed class LibvirtSession(LibvirtDomain domain, StatusFiles statusFiles, TimeProvider clock) : IGuestSession, IDisposable
 {
     readonly SharedRun<Task<MigrationPhase>> phaseCall = new();
+    readonly IDisposable following = domain.Follow(statusFiles);
 
     public GuestOrders Orders => field ??= new(ExecuteAsync);
 
@@ -52,6 +53,7 @@ sealed class LibvirtSession(LibvirtDomain domain, TimeProvider clock) : IGuestSe
     /// <summary>Closes in the background, because that is also a blocking call to libvirtd.</summary>
     public void Dispose() => _ = BlockingAsync(() =>
     {
+        following.Dispose();
         domain.End("the watch was stopped");
         domain.Dispose();
         return true;

@@ -9,7 +9,9 @@ sealed class SystemLibvirt(TimeProvider clock) : ILibvirt
 {
     static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500), StartupPoll = TimeSpan.FromMilliseconds(50);
 
-    public IGuestMonitor MonitorOf(Guid domain) => new DomainMonitor(domain, clock);
+    readonly StatusFiles statusFiles = new("/run/libvirt/qemu", clock);
+
+    public IGuestMonitor MonitorOf(Guid domain) => new DomainMonitor(domain, statusFiles, clock);
 
     public Task<bool?> IsActiveAsync(Guid domain, CancellationToken stop) => LibvirtSession.BlockingAsync<bool?>(() =>
     {
@@ -24,7 +26,7 @@ sealed class SystemLibvirt(TimeProvider clock) : ILibvirt
         }
     }).WaitAsync(stop);
 
-    sealed class DomainMonitor(Guid uuid, TimeProvider clock) : IGuestMonitor
+    sealed class DomainMonitor(Guid uuid, StatusFiles statusFiles, TimeProvider clock) : IGuestMonitor
     {
         public string Name => LibvirtAddress.Of(uuid);
 
@@ -67,7 +69,7 @@ sealed class SystemLibvirt(TimeProvider clock) : ILibvirt
                 {
                     Thread.Sleep(StartupPoll);
                 }
-                return domain.State().State != LibvirtCalls.StateShutOff ? new LibvirtSession(domain, clock)
+                return domain.State().State != LibvirtCalls.StateShutOff ? new LibvirtSession(domain, statusFiles, clock)
                     : throw new QmpSessionException("the domain is not running");
             }
             catch (Exception failed) when (failed is QmpSessionException or QmpCommandException)

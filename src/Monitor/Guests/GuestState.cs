@@ -29,6 +29,12 @@ public sealed record GuestState(
 
     /// <inheritdoc cref="GuestDisks.OtherTargets"/>
     public IReadOnlyList<string> OtherTargets { get; init; } = [];
+
+    /// <summary>Whether both states have the same connection, run status, open files and virtual sizes.</summary>
+    public bool IsLike(GuestState other) =>
+        (Connected, Sessions, RunStatus, InternalSnapshots) == (other.Connected, other.Sessions, other.RunStatus, other.InternalSnapshots)
+        && Files.SequenceEqual(other.Files) && Covered.SequenceEqual(other.Covered) && OtherTargets.SequenceEqual(other.OtherTargets)
+        && VirtualBytes.SequenceEqual(other.VirtualBytes);
 }
 
 /// <param name="Overlay">The file that the guest writes to instead of the volume; null if it has no path.</param>
