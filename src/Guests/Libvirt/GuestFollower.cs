@@ -13,24 +13,19 @@ sealed class GuestFollower(
     static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(5), AskAgain = TimeSpan.FromSeconds(1);
 
     /// <summary>How soon a guest is polled again if its last poll has left something to do, or its attachments have changed.</summary>
-    static readonly TimeSpan PollAgain = TimeSpan.FromSeconds(4);
+    static readonly TimeSpan PollAgain = TimeSpan.FromSeconds(5);
 
     readonly LiveHost host = disks.Host;
     Dictionary<string, Check> checks = [];
-    bool hasUnsettled;
+
+    /// <summary>The guests whose attachments did not agree with their last poll in the last round.</summary>
+    readonly HashSet<string> unsettled = [];
 
     public Task RunAsync(CancellationToken ending) =>
         disks.OnChangeAsync("following libvirt's guests", NextPause, () => StartChecksAsync(ending), ending);
 
-    /// <summary>A poll that finds no change wakes nothing, and is followed in the next round.</summary>
-    TimeSpan NextPause()
-    {
-        if (checks.Values.Any(check => !check.Running.IsCompleted))
-        {
-            return Busy;
-        }
-        return hasUnsettled ? AskAgain : Idle;
-    }
+    /// <summary>A poll that finds no change wakes nothing.</summary>
+    TimeSpan NextPause() => unsettled.Count > 0 || checks.Values.Any(check => !check.Running.IsCompleted) ? Busy : Idle;
 
     /// <summary>It waits for no check, so that one guest delays no other. It fails while the last check of any guest has failed.</summary>
     Task StartChecksAsync(CancellationToken ending)
@@ -46,14 +41,14 @@ sealed class GuestFollower(
     void PollUnsettledGuests()
     {
         var attached = disks.List.All.ToLookup(one => one.Guest);
-        hasUnsettled = false;
+        unsettled.Clear();
         foreach (var (guest, check) in checks)
         {
             if (check.Following is { IsCompletedSuccessfully: true, Result: { } settled } && settled.SequenceEqual(attached[guest]))
             {
                 continue;
             }
-            hasUnsettled = true;
+            unsettled.Add(guest);
             if (check.Following is { IsCompletedSuccessfully: true } && host.Clock.GetElapsedTime(check.BeganAt) >= PollAgain)
             {
                 host.Guests.At(guest).Watch?.PollNow();
@@ -80,11 +75,31 @@ sealed class GuestFollower(
         {
             return last;
         }
+        if (last?.Followed is { } followed && !unsettled.Contains(guest) && state.IsLike(followed))
+        {
+            // This poll may be seconds old. It must not undo what the hook has recorded since about the guest's stop.
+            var admitting = RestAfterAsync(AdmitAsync(state), TimeSpan.Zero, ending);
+            return last with { Running = admitting, Files = state.Files, Previous = last.Outcome };
+        }
         var following = FollowPollAsync(guest, state);
         return new Check(RestAfterAsync(following, TimeSpan.Zero, ending), state.Files, last?.Outcome)
         {
-            Following = following, BeganAt = host.Clock.GetTimestamp(),
+            Following = following, Followed = state, BeganAt = host.Clock.GetTimestamp(),
         };
+    }
+
+    /// <summary>A failure belongs to this guest's check, and not to the round.</summary>
+    Task AdmitAsync(GuestState state)
+    {
+        try
+        {
+            AdmitAgain(state.Files);
+            return Task.CompletedTask;
+        }
+        catch (Exception failed)
+        {
+            return Task.FromException(failed);
+        }
     }
 
     async Task RestAfterAsync(Task step, TimeSpan rest, CancellationToken ending)
@@ -210,6 +225,8 @@ sealed class GuestFollower(
     {
         /// <summary>Null unless the check is for a poll.</summary>
         public Task<IReadOnlyList<Attachment>?>? Following { get; init; }
+
+        public GuestState? Followed { get; init; }
 
         public long BeganAt { get; init; }
 
