@@ -1,4 +1,4 @@
-using System.Security.Cryptography;
+using System.IO.Hashing;
 
 namespace OvirtSpm.VolumeOps.Devices;
 
@@ -23,7 +23,7 @@ static class ExtentCopy
     {
         var table = new SegmentTable(target, 0, 0);
         runs = [.. (runs ?? [new(0, table.AllocatedBytes, Zero: false)]).Where(run => !(run.Zero && isEmpty))];
-        var (digests, doneBytes, allBytes) = (new Queue<byte[]>(), 0L, 2 * runs.Sum(run => run.Length));
+        var (digests, doneBytes, allBytes) = (new Queue<UInt128>(), 0L, 2 * runs.Sum(run => run.Length));
         await CopyPipeline.RunAsync(runs, async piece =>
         {
             // A remote source needs a connection for each concurrent read.
@@ -33,7 +33,7 @@ static class ExtentCopy
             }
         }, async piece =>
         {
-            digests.Enqueue(Digest(piece.Data));
+            digests.Enqueue(XxHash128.HashToUInt128(piece.Data.Span));
             foreach (var (run, data) in piece.WithoutZeros(isEmpty ? HoleBytes : DiskPiece.MaxBytes).Parts())
             {
                 await (run.Zero && isEmpty ? Task.CompletedTask : WriteAsync(run, data));
@@ -49,7 +49,7 @@ static class ExtentCopy
         await CopyPipeline.RunAsync(runs, piece => piece.ForDataAsync((at, into) => copy.ReadAsync(at, into).AsTask()), piece =>
         {
             Check(name, mayContinue, stop);
-            if (!Digest(piece.Data).AsSpan().SequenceEqual(digests.Dequeue()))
+            if (XxHash128.HashToUInt128(piece.Data.Span) != digests.Dequeue())
             {
                 var place = table.FirstPiece(piece.Runs[0].Start, piece.Runs[0].Length);
                 throw Refusal.Damaged($"volume {name} was not moved: the data read back from {place.Device.Name} at byte "
@@ -73,9 +73,6 @@ static class ExtentCopy
             }
         }
     }
-
-    /// <summary>The SHA-256 hash of the bytes, or an empty array if they are all zero.</summary>
-    static byte[] Digest(ReadOnlyMemory<byte> bytes) => bytes.Span.IndexOfAnyExcept((byte)0) < 0 ? [] : SHA256.HashData(bytes.Span);
 
     static void Check(string name, Func<bool> mayContinue, CancellationToken stop)
     {
