@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using OvirtSpm.Coordination;
@@ -74,6 +75,8 @@ public sealed class DeviceLane : IDataDevice, IDisposable
 
     /// <summary>The lane is closed and all its I/O has completed.</summary>
     internal bool IsStopped => Volatile.Read(ref running) == 0;
+
+    public IMemoryOwner<byte> RentBuffer(int lengthBytes) => AlignedBufferPool.Shared.RentAligned(lengthBytes);
 
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => ReadAsync(offsetBytes, buffer, CancellationToken.None);
 

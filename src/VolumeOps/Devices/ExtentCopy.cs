@@ -1,8 +1,10 @@
+using System.Collections.Concurrent;
 using System.IO.Hashing;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.VolumeOps.Devices;
 
-/// <summary>Fills the whole buffer from a volume at an offset, or throws.</summary>
+/// <summary>Fills the whole buffer from a volume at an offset, or throws. It must not touch the buffer afterwards.</summary>
 delegate Task ReadContent(long offsetBytes, Memory<byte> into);
 
 /// <summary>Copies a volume's bytes verbatim into target extents, and verifies them by reading them back.</summary>
@@ -23,54 +25,76 @@ static class ExtentCopy
     {
         var table = new SegmentTable(target, 0, 0);
         runs = [.. (runs ?? [new(0, table.AllocatedBytes, Zero: false)]).Where(run => !(run.Zero && isEmpty))];
-        var (digests, doneBytes, allBytes) = (new Queue<UInt128>(), 0L, 2 * runs.Sum(run => run.Length));
-        await CopyPipeline.RunAsync(runs, async piece =>
+        var (doneBytes, allBytes) = (0L, 2 * runs.Sum(run => run.Length));
+        var digests = new ConcurrentDictionary<long, UInt128>();
+        var requests = new RequestLimit();
+        using var rented = table.Devices[0].RentBuffer(CopyPipeline.BufferBytes);
+        var buffers = rented?.Memory ?? default;
+
+        await CopyPipeline.RunAsync(runs, CopyAsync, ReportAsync, stop, buffers);
+        foreach (var device in table.Devices)
+        {
+            await device.FlushAsync();
+        }
+        await CopyPipeline.RunAsync(runs, VerifyAsync, ReportAsync, stop, buffers);
+
+        async Task CopyAsync(DiskPiece piece)
         {
             // A remote source needs a connection for each concurrent read.
             foreach (var (run, into) in piece.Parts().Where(part => !part.Run.Zero))
             {
                 await source(run.Start, into);
             }
-        }, async piece =>
-        {
-            digests.Enqueue(XxHash128.HashToUInt128(piece.Data.Span));
+            digests[piece.End] = XxHash128.HashToUInt128(piece.Data.Span);
             foreach (var (run, data) in piece.WithoutZeros(isEmpty ? HoleBytes : DiskPiece.MaxBytes).Parts())
             {
                 await (run.Zero && isEmpty ? Task.CompletedTask : WriteAsync(run, data));
             }
-            Report(piece);
-        }, stop);
-
-        foreach (var device in table.Devices)
-        {
-            await device.FlushAsync();
         }
-        var copy = new VolumeImage(table);
-        await CopyPipeline.RunAsync(runs, piece => piece.ForDataAsync((at, into) => copy.ReadAsync(at, into).AsTask()), piece =>
+
+        async Task VerifyAsync(DiskPiece piece)
         {
+            await piece.ForDataAsync((at, into) => new VolumeImage(table).ReadAsync(at, into).AsTask());
             Check(name, mayContinue, stop);
-            if (XxHash128.HashToUInt128(piece.Data.Span) != digests.Dequeue())
+            if (XxHash128.HashToUInt128(piece.Data.Span) != digests[piece.End])
             {
                 var place = table.FirstPiece(piece.Runs[0].Start, piece.Runs[0].Length);
                 throw Refusal.Damaged($"volume {name} was not moved: the data read back from {place.Device.Name} at byte "
                     + $"{place.DeviceOffsetBytes} differs from what was written. Check that device; the volume stays where it was.");
             }
-            Report(piece);
-            return Task.CompletedTask;
-        }, stop);
+        }
 
-        void Report(DiskPiece piece) => done((double)(doneBytes += piece.Runs.Sum(run => run.Length)) / allBytes);
+        Task ReportAsync(DiskPiece piece)
+        {
+            doneBytes += piece.Runs.Sum(run => run.Length);
+            done((double)doneBytes / allBytes);
+            return Task.CompletedTask;
+        }
 
         async Task WriteAsync(DiskRun run, Memory<byte> data)
         {
             for (var at = 0L; at < run.Length;)
             {
                 var to = table.FirstPiece(run.Start + at, Math.Min(DiskPiece.MaxBytes, run.Length - at));
-                Check(name, mayContinue, stop);
-                await (run.Zero ? to.Device.ZeroAsync(to.DeviceOffsetBytes, to.LengthBytes, mayPunch: false)
-                    : to.Device.WriteAsync(to.DeviceOffsetBytes, data.Slice((int)at, (int)to.LengthBytes)));
+                if (run.Zero)
+                {
+                    await requests.RunOneAsync(
+                        to.LengthBytes, () => Fenced(to).ZeroAsync(to.DeviceOffsetBytes, to.LengthBytes, mayPunch: false));
+                }
+                else
+                {
+                    var bytes = data.Slice((int)at, (int)to.LengthBytes);
+                    await requests.RunAsync(
+                        bytes.Length, (start, length) => Fenced(to).WriteAsync(to.DeviceOffsetBytes + start, bytes.Slice(start, length)));
+                }
                 at += to.LengthBytes;
             }
+        }
+
+        IDataDevice Fenced(VolumeSegment to)
+        {
+            Check(name, mayContinue, stop);
+            return to.Device;
         }
     }
 

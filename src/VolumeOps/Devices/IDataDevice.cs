@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace OvirtSpm.VolumeOps.Devices;
 
 /// <summary>A device that stores volume data. Offsets and lengths are in bytes, and must be sector-aligned.</summary>
@@ -21,6 +23,9 @@ public interface IDataDevice
 
     /// <summary>Zeroing is cheap: it is offloaded to the storage, or punches a hole in a file.</summary>
     bool ZeroIsFast { get; }
+
+    /// <summary>Memory that the device reads and writes without copying it, and that is not cleared; null if any memory will do.</summary>
+    IMemoryOwner<byte>? RentBuffer(int lengthBytes) => null;
 
     ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer);
 
