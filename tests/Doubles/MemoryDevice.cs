@@ -12,6 +12,8 @@ internal sealed class MemoryDevice(int sizeBytes, int sectorSize = 512) : IDataD
 
     public List<string> Calls { get; } = [];
 
+    public int Reads { get; private set; }
+
     public bool FailWrites { get; set; }
 
     /// <summary>The errno of a failed write.</summary>
@@ -44,6 +46,7 @@ internal sealed class MemoryDevice(int sizeBytes, int sectorSize = 512) : IDataD
         Check(offsetBytes, buffer.Length);
         lock (guard)
         {
+            Reads++;
             Bytes.AsSpan((int)offsetBytes, buffer.Length).CopyTo(buffer.Span);
         }
 

@@ -7,7 +7,7 @@ sealed class SpmDisk(INodeService node, TransferReply transfer) : IChannelDisk
 
     public Task TransferAsync(DiskPiece piece) => transfer.Kind == "upload"
         ? node.Transfers.Upload(transfer.Transfer).WriteAsync(piece, CancellationToken.None)
-        : piece.ForDataAsync(node.Transfers.Download(transfer.Transfer).ReadAsync);
+        : node.Transfers.Download(transfer.Transfer).ReadAsync(piece);
 
     public Task AbandonAsync() => Task.FromResult(node.Tasks.Cancel(transfer.Transfer));
 

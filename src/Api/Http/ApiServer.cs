@@ -102,7 +102,7 @@ static class ApiServer
         DefinitionRoutes.Map(app, node);
         GuestControlRoutes.Map(app, node, settings.Guests);
         RestartRoutes.Map(app, node);
-        TransferRoutes.Map(app, node);
+        TransferRoutes.Map(app, node, settings.Memory);
         ChannelRoutes.Map(app, node, settings.Channels);
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, settings);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Net.Sockets;
 using OvirtSpm.Coordination;
 using OvirtSpm.Health;
@@ -37,6 +38,9 @@ sealed class ApiServerOptions(
     public IWholeGuests? Guests { get; set; }
 
     public IChannels? Channels { get; init; }
+
+    /// <summary>The buffers for disk data that is sent or received over HTTP.</summary>
+    public MemoryPool<byte> Memory { get; init; } = MemoryPool<byte>.Shared;
 
     public IMembers? Members => members;
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -10,7 +11,7 @@ static class MoveRoutes
     /// <summary>Reads use direct I/O, so ranges must be aligned to the largest supported sector size.</summary>
     const int SectorBytes = 4096;
 
-    public static void Map(WebApplication app, INodeService node)
+    public static void Map(WebApplication app, INodeService node, MemoryPool<byte> memory)
     {
         app.MapPost("/v1/departures", Role.Mover, "volume move '{volume}' to another pool", (DepartureRequest request, HttpRequest http) =>
             ApiServer.AtLeaderAsync(
@@ -20,7 +21,7 @@ static class MoveRoutes
                 reply => reply.Transfer is null ? Results.Ok(reply) : Results.Created($"/v1/transfers/{reply.Transfer}", reply)));
         app.MapGet("/v1/transfers/{transfer}/volumes/{volume}/content", Role.Mover, (string transfer, Guid volume, HttpContext http) =>
             ApiServer.AtLeaderAsync(
-                node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http), _ => Results.Empty));
+                node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http, memory), _ => Results.Empty));
     }
 
     /// <summary>On the SPM: confines a mover to its own departure, on every route that is more than a viewer may use.</summary>
@@ -34,6 +35,7 @@ static class MoveRoutes
         }
     }
 
-    static Task<long> SendAsync(Departure departure, Guid volume, HttpContext http) => TransferRoutes.SendAsync(
-        departure.Volume(volume).AllocatedBytes, (offset, into) => departure.ReadAsync(volume, offset, into), http, unit: SectorBytes);
+    static Task<long> SendAsync(Departure departure, Guid volume, HttpContext http, MemoryPool<byte> memory) => TransferRoutes.SendAsync(
+        departure.Volume(volume).AllocatedBytes, piece => piece.ForDataAsync((offset, into) => departure.ReadAsync(volume, offset, into)),
+        http, memory, unit: SectorBytes);
 }

@@ -16,7 +16,7 @@ static class TransferRoutes
 {
     const int PieceBytes = 1 << 20;
 
-    public static void Map(WebApplication app, INodeService node)
+    public static void Map(WebApplication app, INodeService node, MemoryPool<byte> memory)
     {
         app.MapPost("/v1/uploads", Role.Operator, "volume import '{volume.alias|volume.volume}'",
             async (UploadRequest request, string? purpose, HttpRequest http) =>
@@ -41,12 +41,12 @@ static class TransferRoutes
                 ApiServer.AtLeaderAsync(node, http, () => ChangeAsync(node.Transfers, transfer, change, http.HttpContext.RequestAborted)));
         app.MapMethods("/v1/transfers/{transfer}/content", ["PUT"], Role.Operator, "write to transfer {transfer}",
             (string transfer, string? ranges, HttpRequest http) =>
-            ApiServer.AtLeaderAsync(node, http, () =>
-                ranges is null ? PutAsync(node.Transfers, transfer, http) : PutRangesAsync(node.Transfers, transfer, ranges, http)));
+            ApiServer.AtLeaderAsync(node, http, () => ranges is null
+                ? PutAsync(node.Transfers, transfer, http, memory) : PutRangesAsync(node.Transfers, transfer, ranges, http, memory)));
         app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator, what: null,
             (string transfer, string? ranges, HttpContext http) => ApiServer.AtLeaderAsync(
-                node, http.Request, () => SendAsync(node.Transfers.Download(transfer), ranges, http), _ => Results.Empty));
-        MoveRoutes.Map(app, node);
+                node, http.Request, () => SendAsync(node.Transfers.Download(transfer), ranges, http, memory), _ => Results.Empty));
+        MoveRoutes.Map(app, node, memory);
     }
 
     static async Task<TransferReply> BeginAsync(INodeService node, HttpRequest http, string? purpose, Task<TransferReply> beginning)
@@ -87,34 +87,28 @@ static class TransferRoutes
     }
 
     /// <summary>If the client disconnects, the data written so far is kept, and the rest can be sent in another request.</summary>
-    static async Task<TransferReply> PutAsync(IDiskTransfers transfers, string transfer, HttpRequest http)
+    static async Task<TransferReply> PutAsync(IDiskTransfers transfers, string transfer, HttpRequest http, MemoryPool<byte> memory)
     {
         var upload = transfers.Upload(transfer);
         var (offset, length) = Range(http, upload.SizeBytes);
         upload.Check(offset, length);
-        var buffer = ArrayPool<byte>.Shared.Rent(PieceBytes);
-        try
+        using var buffer = memory.Rent(PieceBytes);
+        for (var done = 0L; done < length;)
         {
-            for (var done = 0L; done < length;)
+            var piece = buffer.Memory[..(int)Math.Min(PieceBytes, length - done)];
+            var came = await http.Body.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, http.HttpContext.RequestAborted);
+            await upload.WriteAsync(offset + done, piece[..came], http.HttpContext.RequestAborted);
+            done += came;
+            if (came < piece.Length)
             {
-                var piece = buffer.AsMemory(0, (int)Math.Min(PieceBytes, length - done));
-                var came = await http.Body.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, http.HttpContext.RequestAborted);
-                await upload.WriteAsync(offset + done, piece[..came], http.HttpContext.RequestAborted);
-                done += came;
-                if (came < piece.Length)
-                {
-                    throw Refusal.Invalid($"the body ended after {done} of {length} bytes. Those were received; send the rest.");
-                }
+                throw Refusal.Invalid($"the body ended after {done} of {length} bytes. Those were received; send the rest.");
             }
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
         }
         return transfers.Get(transfer);
     }
 
-    static async Task<TransferReply> PutRangesAsync(IDiskTransfers transfers, string transfer, string ranges, HttpRequest http)
+    static async Task<TransferReply> PutRangesAsync(
+        IDiskTransfers transfers, string transfer, string ranges, HttpRequest http, MemoryPool<byte> memory)
     {
         var (upload, gone) = (transfers.Upload(transfer), http.HttpContext.RequestAborted);
         var runs = RangeList.Parse(ranges, upload.SizeBytes);
@@ -122,7 +116,7 @@ static class TransferRoutes
         {
             throw Refusal.Invalid($"the ranges have {DiskPiece.DataBytes(runs)} bytes of data; send that as the Content-Length.");
         }
-        using var buffer = MemoryPool<byte>.Shared.Rent(PieceBytes);
+        using var buffer = memory.Rent(PieceBytes);
         foreach (var group in DiskPiece.Group(runs, PieceBytes))
         {
             var piece = new DiskPiece(group, buffer.Memory[..(int)DiskPiece.DataBytes(group)]);
@@ -152,17 +146,17 @@ static class TransferRoutes
         return (range.From!.Value, length);
     }
 
-    static async Task<long> SendAsync(Download download, string? ranges, HttpContext http)
+    static async Task<long> SendAsync(Download download, string? ranges, HttpContext http, MemoryPool<byte> memory)
     {
         await download.Opened.WaitAsync(http.RequestAborted);
-        return await (ranges is null ? SendAsync(download.SizeBytes, download.ReadAsync, http)
-            : SendAsync(RangeList.Parse(ranges, download.SizeBytes), download.ReadAsync, http));
+        return await (ranges is null ? SendAsync(download.SizeBytes, download.ReadAsync, http, memory)
+            : SendAsync(RangeList.Parse(ranges, download.SizeBytes), download.ReadAsync, http, memory));
     }
 
     /// <summary>Sends one range, or the whole content. A request for several ranges gets the whole content, as HTTP allows.</summary>
     /// <param name="unit">The required alignment of a range, in bytes.</param>
     /// <returns>The number of bytes sent.</returns>
-    internal static async Task<long> SendAsync(long size, Func<long, Memory<byte>, Task> read, HttpContext http, int unit = 1)
+    internal static async Task<long> SendAsync(long size, PieceStep read, HttpContext http, MemoryPool<byte> memory, int unit = 1)
     {
         var response = http.Response;
         var (from, length) = (0L, size);
@@ -177,10 +171,10 @@ static class TransferRoutes
             response.Headers.ContentRange = length > 0 ? $"bytes {from}-{from + length - 1}/{size}" : $"bytes */{size}";
             response.StatusCode = (int)(length > 0 ? HttpStatusCode.PartialContent : HttpStatusCode.RequestedRangeNotSatisfiable);
         }
-        return await SendAsync([new DiskRun(from, length, Zero: false)], read, http);
+        return await SendAsync([new DiskRun(from, length, Zero: false)], read, http, memory);
     }
 
-    static async Task<long> SendAsync(List<DiskRun> runs, Func<long, Memory<byte>, Task> read, HttpContext http)
+    static async Task<long> SendAsync(List<DiskRun> runs, PieceStep read, HttpContext http, MemoryPool<byte> memory)
     {
         var (response, length) = (http.Response, DiskPiece.DataBytes(runs));
         response.ContentType = "application/octet-stream";
@@ -189,15 +183,15 @@ static class TransferRoutes
         {
             return 0;
         }
-        var buffer = ArrayPool<byte>.Shared.Rent(PieceBytes);
+        using var buffer = memory.Rent(PieceBytes);
         var done = 0L;
         try
         {
             foreach (var group in DiskPiece.Group(runs, PieceBytes))
             {
-                var piece = buffer.AsMemory(0, (int)DiskPiece.DataBytes(group));
+                var piece = buffer.Memory[..(int)DiskPiece.DataBytes(group)];
                 // Do not cancel the read when the client disconnects: it could still write to the buffer after that has been reused.
-                await new DiskPiece(group, piece).ForDataAsync(read);
+                await read(new DiskPiece(group, piece));
                 await response.Body.WriteAsync(piece, http.RequestAborted);
                 done += piece.Length;
             }
@@ -212,10 +206,6 @@ static class TransferRoutes
             // Reset Content-Length and the other headers for the error response.
             response.Clear();
             throw;
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
         }
         return done;
     }

@@ -148,7 +148,7 @@ static class NodeHost
             [options.Name!, new Uri(url).Host, .. ThisHost.Names()], local?.Listener, peers?.Members, peers?.Forwarder, peers?.Auth,
             NodeLog.OpenAudit(), peers?.Others)
         {
-            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath),
+            Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath), Memory = AlignedBufferPool.Shared,
             Channels = new NodeChannels(domain.Service, domain.TransferDelegate, SharedMemory.TryOpen, ThisHost.BootClock),
             Disks = disks, Guests = new WholeGuestService(domain.Service, self, () => HostDomains.Read().Nodes), Loops = domain.Loops,
         });

@@ -16,7 +16,9 @@ static class DiskCopy
         await CopyPipeline.RunAsync(runs, async piece =>
         {
             await source.ReadAsync(piece);
-            await Task.WhenAll(piece.WithoutZeros(Qcow2Writer.ClusterBytes).Parts().Select(part => StoreAsync(part.Run, part.Bytes)));
+            var sparse = piece.WithoutZeros(Qcow2Writer.ClusterBytes);
+            await target.WriteAsync(sparse, stop);
+            await Task.WhenAll(sparse.Runs.Where(run => run.Zero && !target.IsBlank).Select(ZeroAsync));
         }, piece =>
         {
             doneBytes += piece.Runs.Sum(run => run.Length);
@@ -25,17 +27,7 @@ static class DiskCopy
         }, stop, buffers);
         await target.CompleteAsync(stop);
 
-        async Task StoreAsync(DiskRun run, Memory<byte> data)
-        {
-            if (!run.Zero)
-            {
-                await target.WriteAsync(run.Start, data, stop);
-            }
-            else if (!target.IsBlank)
-            {
-                await target.ZeroAsync(run.Start, run.Length, stop);
-            }
-        }
+        async Task ZeroAsync(DiskRun run) => await target.ZeroAsync(run.Start, run.Length, stop);
     }
 
     /// <summary>Writes a sparse raw image to an empty file.</summary>

@@ -14,27 +14,35 @@ class LayeredImage : IImageFile
 
     public Task VerifyAsync() => Layers[0].File.VerifyAsync();
 
+    public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) =>
+        new(ReadAsync(new DiskPiece([new(offsetBytes, buffer.Length, Zero: false)], buffer)));
+
+    /// <summary>Parts that follow each other in a layer's file are read together, even if they are apart on the disk.</summary>
     /// <remarks>Even after a failure, this returns only when no read is in flight.</remarks>
-    public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
+    public async Task ReadAsync(DiskPiece piece)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(buffer.Length, Math.Max(0, SizeBytes - offsetBytes));
-        List<Task> reads = [];
-        while (buffer.Length > 0)
+        List<LayerRead> reads = [];
+        var filled = 0;
+        foreach (var run in piece.Runs.Where(run => !run.Zero))
         {
-            var (layer, end) = Locate(offsetBytes);
-            var piece = buffer[..(int)Math.Min(buffer.Length, end - offsetBytes)];
-            if (layer is null)
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(run.Length, Math.Max(0, SizeBytes - run.Start));
+            for (var at = run.Start; at < run.End;)
             {
-                piece.Span.Clear();
+                var (layer, end) = Locate(at);
+                var length = (int)(Math.Min(run.End, end) - at);
+                if (reads is [.., var last] && last.IsContinuedBy(layer, at))
+                {
+                    reads[^1] = last with { Length = last.Length + length };
+                }
+                else
+                {
+                    reads.Add(new LayerRead(layer, at, filled, length));
+                }
+                at += length;
+                filled += length;
             }
-            else
-            {
-                reads.Add(ReadAsync(layer, offsetBytes, piece));
-            }
-            offsetBytes += piece.Length;
-            buffer = buffer[piece.Length..];
         }
-        await Task.WhenAll(reads);
+        await Task.WhenAll(reads.Select(read => read.RunAsync(piece.Data)));
     }
 
     public (bool IsData, long EndBytes) RunAt(long offsetBytes)
@@ -44,9 +52,6 @@ class LayeredImage : IImageFile
     }
 
     public void Dispose() => Layers.ForEach(layer => layer.File.Dispose());
-
-    /// <summary>A file reports its errors synchronously. They must not end the loop while other reads are in flight.</summary>
-    static async Task ReadAsync(MappedLayer layer, long offsetBytes, Memory<byte> buffer) => await layer.ReadAsync(offsetBytes, buffer);
 
     /// <returns>The layer that holds the data, or null for zeros; and the disk offset at which this run ends.</returns>
     public (MappedLayer? Layer, long End) Locate(long offsetBytes)
@@ -67,5 +72,25 @@ class LayeredImage : IImageFile
             }
         }
         return (null, end);
+    }
+
+    /// <param name="Layer">Null for zeros.</param>
+    /// <param name="OffsetBytes">The position on the disk of the first byte.</param>
+    /// <param name="Start">The position in the piece's data.</param>
+    readonly record struct LayerRead(MappedLayer? Layer, long OffsetBytes, int Start, int Length)
+    {
+        public bool IsContinuedBy(MappedLayer? layer, long offsetBytes) =>
+            layer == Layer && layer?.PlaceOf(offsetBytes) is { } place && place == layer.PlaceOf(OffsetBytes) + Length;
+
+        /// <summary>A file reports its errors synchronously. They must not keep the caller from waiting for the other reads.</summary>
+        public async Task RunAsync(Memory<byte> data)
+        {
+            if (Layer is null)
+            {
+                data.Span.Slice(Start, Length).Clear();
+                return;
+            }
+            await Layer.ReadAsync(OffsetBytes, data.Slice(Start, Length));
+        }
     }
 }

@@ -65,10 +65,10 @@ class MappedLayer(IImageFile file)
         return Map[index < 0 ? ~index - 1 : index];
     }
 
-    /// <summary>Reads from within one extent that has data.</summary>
-    public virtual ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
-    {
-        var extent = ExtentAt(offsetBytes);
-        return File.ReadAsync(extent.Offset!.Value + offsetBytes - extent.Start, buffer);
-    }
+    /// <returns>Where the file stores this byte of the disk; null unless it is stored as plain data.</returns>
+    public long? PlaceOf(long offsetBytes) =>
+        ExtentAt(offsetBytes) is { Kind: MapKind.Data } extent ? extent.Offset + offsetBytes - extent.Start : null;
+
+    /// <summary>Reads from an extent that has data. A read of plain data may continue with what follows it in the file.</summary>
+    public virtual ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => File.ReadAsync(PlaceOf(offsetBytes)!.Value, buffer);
 }

@@ -8,13 +8,36 @@ namespace OvirtSpm.VolumeOps.Copies;
 /// The extents may hold a deleted volume's data. A cluster therefore enters the map only after all of it has been written, padded with
 /// zeros. The place of a write that failed is never referenced.
 /// </remarks>
-sealed class NewQcow2Disk(VolumeWriter volume, long sizeBytes) : NewRawDisk(volume, sizeBytes, isBlank: true)
+/// <param name="startBytes">Where the data begins in the volume; by default, after the header's cluster.</param>
+sealed class NewQcow2Disk(VolumeWriter volume, long sizeBytes, long startBytes = Qcow2Writer.ClusterBytes)
+    : NewRawDisk(volume, sizeBytes, isBlank: true)
 {
     readonly ClusterMap map = new();
     readonly RangeLocks allocation = new();
 
-    /// <summary>The first cluster is the header's.</summary>
-    long endBytes = Cluster;
+    long endBytes = startBytes;
+
+    /// <inheritdoc cref="ClusterMap.Extents"/>
+    public IEnumerable<MapExtent> Stored => map.Extents;
+
+    /// <summary>The end of the stored data in the volume.</summary>
+    public long EndBytes => endBytes;
+
+    /// <summary>New clusters are stored one after another, so the runs of a fragmented disk need only one write.</summary>
+    public override async Task WriteAsync(DiskPiece piece, CancellationToken stop)
+    {
+        var runs = piece.Runs.Where(run => !run.Zero).ToList();
+        if (runs.Count > 1 && AreAscendingClusters(runs))
+        {
+            using var locked = await LockAsync(runs[0].Start, runs[^1].End);
+            if (runs.TrueForAll(IsUnallocated))
+            {
+                await AppendAsync(runs, piece.Data);
+                return;
+            }
+        }
+        await base.WriteAsync(piece, stop);
+    }
 
     public override async Task CompleteAsync(CancellationToken stop)
     {
@@ -51,14 +74,14 @@ sealed class NewQcow2Disk(VolumeWriter volume, long sizeBytes) : NewRawDisk(volu
             else if (inside == 0 && length >= Cluster)
             {
                 length -= length % Cluster;
-                await AppendAsync(offsetBytes, data[..length]);
+                await AppendAsync([new(offsetBytes, length, Zero: false)], data[..length]);
             }
             else
             {
                 length = Math.Min(length, Cluster - inside);
                 var padded = new byte[Cluster];
                 data[..length].CopyTo(padded.AsMemory(inside));
-                await AppendAsync(offsetBytes - inside, padded);
+                await AppendAsync([new(offsetBytes - inside, Cluster, Zero: false)], padded);
             }
             offsetBytes += length;
             data = data[length..];
@@ -78,7 +101,23 @@ sealed class NewQcow2Disk(VolumeWriter volume, long sizeBytes) : NewRawDisk(volu
         }
     }
 
-    async Task AppendAsync(long offsetBytes, ReadOnlyMemory<byte> clusters)
+    static bool AreAscendingClusters(List<DiskRun> runs)
+    {
+        var reached = 0L;
+        foreach (var run in runs)
+        {
+            if (run.Start < reached || run.Length == 0 || run.Start % Cluster != 0 || run.Length % Cluster != 0)
+            {
+                return false;
+            }
+            reached = run.End;
+        }
+        return true;
+    }
+
+    bool IsUnallocated(DiskRun run) => map.Find(run.Start, run.Length) is { Offset: null } found && found.Length == run.Length;
+
+    async Task AppendAsync(List<DiskRun> runs, ReadOnlyMemory<byte> clusters)
     {
         long place;
         using (await allocation.LockAsync(0, 1))
@@ -89,6 +128,10 @@ sealed class NewQcow2Disk(VolumeWriter volume, long sizeBytes) : NewRawDisk(volu
             endBytes += clusters.Length;
         }
         await Volume.WriteAsync(place, clusters);
-        map.Add(offsetBytes, clusters.Length, place);
+        foreach (var run in runs)
+        {
+            map.Add(run.Start, (int)run.Length, place);
+            place += run.Length;
+        }
     }
 }

@@ -22,6 +22,9 @@ class NewRawDisk(VolumeWriter volume, long sizeBytes, bool isBlank) : IRawDisk
     public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
         ChangeAsync(offsetBytes, data.Length, data, stop);
 
+    public virtual Task WriteAsync(DiskPiece piece, CancellationToken stop) =>
+        piece.ForDataAsync((at, data) => WriteAsync(at, data, stop));
+
     public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) => ChangeAsync(offsetBytes, lengthBytes, null, stop);
 
     /// <summary>Has the storage copy whole clusters to a range that has not been written. No other request may be in flight.</summary>
@@ -37,6 +40,14 @@ class NewRawDisk(VolumeWriter volume, long sizeBytes, bool isBlank) : IRawDisk
     public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => throw new NotSupportedException();
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    /// <summary>Waits for the earlier requests to the clusters of a range, and keeps later ones waiting.</summary>
+    protected Task<IDisposable> LockAsync(long offsetBytes, long endBytes)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegative(offsetBytes);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(endBytes, sizeBytes);
+        return clusters.LockAsync(offsetBytes / Cluster, (endBytes + Cluster - 1) / Cluster);
+    }
 
     /// <param name="sector">Contains zeros.</param>
     protected virtual Task ReadSectorAsync(long offsetBytes, byte[] sector) => volume.ReadAsync(offsetBytes, sector);
@@ -57,9 +68,7 @@ class NewRawDisk(VolumeWriter volume, long sizeBytes, bool isBlank) : IRawDisk
     async Task ChangeAsync(long offsetBytes, long lengthBytes, ReadOnlyMemory<byte>? data, CancellationToken stop)
     {
         var (end, sectorBytes) = (offsetBytes + lengthBytes, volume.SectorSize);
-        ArgumentOutOfRangeException.ThrowIfNegative(offsetBytes);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(end, sizeBytes);
-        using var locked = await clusters.LockAsync(offsetBytes / Cluster, (end + Cluster - 1) / Cluster);
+        using var locked = await LockAsync(offsetBytes, end);
         for (var at = offsetBytes; at < end;)
         {
             var inside = (int)(at % sectorBytes);

@@ -29,11 +29,15 @@ sealed class RawFileDisk(string name, IImageFile file, long sizeBytes) : IRawDis
         return new RawFileDisk(source.Name, new LayeredImage { Layers = { layer } }, layer.SizeBytes);
     }
 
-    public async Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop)
+    public Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) =>
+        ReadAsync(new DiskPiece([new(offsetBytes, buffer.Length, Zero: false)], buffer));
+
+    public async Task ReadAsync(DiskPiece piece)
     {
         try
         {
-            await file.ReadAsync(offsetBytes, buffer);
+            await (file is LayeredImage image ? image.ReadAsync(piece)
+                : piece.ForDataAsync((at, into) => file.ReadAsync(at, into).AsTask()));
         }
         catch (IOException failed)
         {

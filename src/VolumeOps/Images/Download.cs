@@ -35,7 +35,7 @@ sealed class Download(TimeSpan idleLimit, TimeProvider clock)
     /// <exception cref="Refusal">The session has ended, so the disk may have changed.</exception>
     public Task ConfirmAsync() => session.UseAsync(_ => Task.CompletedTask);
 
-    public Task ReadAsync(long offsetBytes, Memory<byte> buffer) => session.UseAsync(from => from.ReadAsync(offsetBytes, buffer, CancellationToken.None));
+    public Task ReadAsync(DiskPiece piece) => session.UseAsync(from => from.ReadAsync(piece));
 
     public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => session.UseAsync(from => from.RunsAsync(stop));
 }

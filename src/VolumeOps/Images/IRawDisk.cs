@@ -16,6 +16,9 @@ interface IRawDisk : IAsyncDisposable
 
     Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop);
 
+    /// <summary>Writes the data runs of a piece, and ignores its zero runs.</summary>
+    Task WriteAsync(DiskPiece piece, CancellationToken stop) => piece.ForDataAsync((at, data) => WriteAsync(at, data, stop));
+
     Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop);
 
     /// <summary>Flushes the data that has been written to the storage.</summary>

@@ -7,6 +7,8 @@ sealed class KnownDisk(IRawDisk disk, IReadOnlyList<DiskRun> runs) : IRawDisk
 
     public Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) => disk.ReadAsync(offsetBytes, buffer, stop);
 
+    public Task ReadAsync(DiskPiece piece) => disk.ReadAsync(piece);
+
     public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) => disk.WriteAsync(offsetBytes, data, stop);
 
     public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) => disk.ZeroAsync(offsetBytes, lengthBytes, stop);

@@ -53,22 +53,25 @@ sealed partial class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clo
     }
 
     /// <summary>Writes the data and zero runs of a piece. Even after a failure, it returns only when none is in flight.</summary>
-    public Task WriteAsync(DiskPiece piece, CancellationToken stop) => Task.WhenAll(piece.Parts().Select(async part =>
-        await (part.Run.Zero ? ZeroAsync(part.Run.Start, part.Run.Length, stop) : WriteAsync(part.Run.Start, part.Bytes, stop))));
+    public async Task WriteAsync(DiskPiece piece, CancellationToken stop)
+    {
+        var zeroing = piece.Runs.Where(run => run.Zero).Select(async run => await ZeroAsync(run.Start, run.Length, stop));
+        await Task.WhenAll(zeroing.Append(WriteDataAsync()));
+
+        async Task WriteDataAsync()
+        {
+            if (piece.Runs.Where(run => !run.Zero).ToList() is [_, ..] runs)
+            {
+                await WriteAsync(runs, to => to.WriteAsync(piece, stop));
+            }
+        }
+    }
 
     public Task WriteAsync(long offsetBytes, ReadOnlyMemory<byte> data, CancellationToken stop) =>
-        ChangeAsync(offsetBytes, data.Length, to =>
-        {
-            lock (gate)
-            {
-                // The range is recorded first, because a failed write may have changed it too.
-                written.Add(offsetBytes, data.Length);
-            }
-            return to.WriteAsync(offsetBytes, data, stop);
-        });
+        WriteAsync([new(offsetBytes, data.Length, Zero: false)], to => to.WriteAsync(offsetBytes, data, stop));
 
     public Task ZeroAsync(long offsetBytes, long lengthBytes, CancellationToken stop) =>
-        ChangeAsync(offsetBytes, lengthBytes, async to =>
+        ChangeAsync([new(offsetBytes, lengthBytes, Zero: true)], async to =>
         {
             List<(long, long)> ranges;
             lock (gate)
@@ -82,7 +85,7 @@ sealed partial class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clo
             }
         });
 
-    public Task FlushAsync(CancellationToken stop) => ChangeAsync(0, 0, to => to.FlushAsync(stop));
+    public Task FlushAsync(CancellationToken stop) => ChangeAsync([], to => to.FlushAsync(stop));
 
     /// <exception cref="Refusal">The range exceeds the declared size. Callers can check this before they read the payload.</exception>
     public void Check(long offsetBytes, long lengthBytes)
@@ -108,9 +111,19 @@ sealed partial class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clo
         }
     });
 
-    Task ChangeAsync(long offsetBytes, long lengthBytes, Func<IRawDisk, Task> change)
+    Task WriteAsync(List<DiskRun> runs, Func<IRawDisk, Task> write) => ChangeAsync(runs, to =>
     {
-        Check(offsetBytes, lengthBytes);
+        lock (gate)
+        {
+            // The ranges are recorded first, because a failed write may have changed them too.
+            runs.ForEach(run => written.Add(run.Start, run.Length));
+        }
+        return write(to);
+    });
+
+    Task ChangeAsync(List<DiskRun> runs, Func<IRawDisk, Task> change)
+    {
+        runs.ForEach(run => Check(run.Start, run.Length));
         return session.UseAsync(async to =>
         {
             lock (gate)
@@ -121,12 +134,12 @@ sealed partial class Upload(long sizeBytes, TimeSpan idleLimit, TimeProvider clo
                 }
                 hasOwnWrites = true;
                 // Until the write succeeds, the range's contents are unknown, even if it was received before.
-                coverage.Remove(offsetBytes, lengthBytes);
+                runs.ForEach(run => coverage.Remove(run.Start, run.Length));
             }
             await change(to);
             lock (gate)
             {
-                coverage.Add(offsetBytes, lengthBytes);
+                runs.ForEach(run => coverage.Add(run.Start, run.Length));
                 reporter.Report((double)coverage.CoveredBytes / sizeBytes);
             }
         });

@@ -40,6 +40,30 @@ public sealed class NewDiskTests : IDisposable
     }
 
     [Fact]
+    public async Task The_scattered_clusters_of_a_piece_are_written_and_read_in_one_request()
+    {
+        var volume = new StaleVolume(VolumeFormat.Cow, Size, 512);
+        var disk = await volume.OpenAsync();
+        DiskRun[] runs = [new(0, Cluster, false), new(Cluster, Cluster, Zero: true), new(4 * Cluster, 2 * Cluster, false)];
+        var piece = new DiskPiece(runs, new byte[3 * Cluster]);
+        new Random(1).NextBytes(piece.Data.Span);
+        await disk.WriteAsync(piece, Stop);
+        Assert.Single(volume.Device.Calls);
+
+        // A repeated piece overwrites its clusters.
+        new Random(2).NextBytes(piece.Data.Span);
+        await disk.WriteAsync(piece, Stop);
+        await disk.CompleteAsync(Stop);
+        Assert.Empty((await Qcow2Check.RunAsync(volume.Stored)).Findings);
+
+        await using var stored = await volume.Transfer.OpenAsync([volume.Layer], Stop);
+        var (found, before) = (new byte[3 * Cluster], volume.Device.Reads);
+        await stored.ReadAsync(new DiskPiece(runs, found));
+        Assert.Equal(1, volume.Device.Reads - before);
+        Assert.True(piece.Data.Span.SequenceEqual(found));
+    }
+
+    [Fact]
     public async Task A_cluster_whose_first_write_failed_shows_only_what_was_sent_again()
     {
         var volume = new StaleVolume(VolumeFormat.Cow, Size, 512);
