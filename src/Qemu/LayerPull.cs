@@ -13,6 +13,9 @@ sealed class LayerPull(ServedLayers served, IReadOnlyList<ImageLayer> chain, Lis
 {
     const int StepBytes = 1 << 20, InFlight = 8;
 
+    /// <summary>The ranges that the top layer lacks.</summary>
+    public IReadOnlyList<DiskRun> Needed => needed;
+
     string Failure => $"the content of volume {chain[1].Volume} could not be written into {chain[0].Volume}";
 
     public static async Task<LayerPull> PlanAsync(ServedLayers served, IReadOnlyList<ImageLayer> chain)

@@ -129,6 +129,15 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
     {
         await using var served = await ServedLayers.ServeAsync(space, server, scratch, clock, chain, mayWrite, chain[0].Equals, grow);
         var pull = await LayerPull.PlanAsync(served, chain);
+        if (pull.Needed.Count > 0 && await EmptyOverlay.TryOpenAsync(space, chain[0], grow, mayWrite) is { } overlay)
+        {
+            await using var source = await StoredChain.TryOpenAsync(space, chain);
+            if (source is not null)
+            {
+                await overlay.FillAsync(source, pull.Needed, progress);
+                return;
+            }
+        }
         await using (var daemon = await StorageDaemon.OpenAsync(served, chain, chain[0].Equals, clock, CancellationToken.None))
         {
             await daemon.ExportAsync(CancellationToken.None, writable: true);

@@ -20,6 +20,9 @@ public sealed class Qcow2Writer(Stream file, long sizeBytes)
     private const int ClusterBits = 16, HeaderBytes = 104, RefcountOrder = 4, EntryBytes = 8, Sector = 512, PackBytes = 4 << 20;
     private const int TableEntries = ClusterBytes / EntryBytes, CountsPerBlock = ClusterBytes / 2;
 
+    /// <summary>The header's fields for the place and size of the L1 table and of the refcount table.</summary>
+    private static readonly Range TableFields = 36..60;
+
     private readonly byte[] l1 = new byte[Clusters(L1Entries(sizeBytes) * EntryBytes) * ClusterBytes], l2 = new byte[ClusterBytes];
 
     /// <summary>Compressed clusters are collected here, so that those in between, which must be aligned, cause no padding.</summary>
@@ -118,16 +121,21 @@ public sealed class Qcow2Writer(Stream file, long sizeBytes)
     /// <param name="endBytes">The end of the stored clusters, which start after the header's.</param>
     public async Task FinishAsync(IEnumerable<MapExtent> stored, long endBytes, CancellationToken stop)
     {
-        end = endBytes;
-        foreach (var extent in stored)
-        {
-            for (var at = 0L; at < extent.Length; at += ClusterBytes)
-            {
-                await OpenTableAsync(extent.Start + at, stop);
-                Map(extent.Start + at, Qcow2L2.Copied | (ulong)(extent.Offset!.Value + at));
-            }
-        }
+        await MapAsync(stored, endBytes, stop);
         await FinishAsync(stop);
+    }
+
+    /// <summary>Writes new tables for an existing image without data, after what the caller has stored beyond its end.</summary>
+    /// <param name="stored">Whole clusters of data or zeros, in the order of the disk.</param>
+    /// <param name="startBytes">The end of the existing image. The new refcounts free its tables.</param>
+    /// <param name="header">The image's first sector. It is changed to point to the new tables, and the caller must write it.</param>
+    public async Task ReplaceTablesAsync(
+        IEnumerable<MapExtent> stored, long startBytes, long endBytes, Memory<byte> header, CancellationToken stop)
+    {
+        refcounts.Add(1);
+        refcounts.AddRange(new ushort[Clusters(startBytes) - 1]);
+        await MapAsync(stored, endBytes, stop);
+        Header(await AppendTailAsync(stop)).AsSpan(TableFields).CopyTo(header.Span[TableFields]);
     }
 
     /// <summary>The size of the header and all tables of an image in which every cluster is allocated.</summary>
@@ -143,8 +151,31 @@ public sealed class Qcow2Writer(Stream file, long sizeBytes)
     /// <summary>Writes the remaining metadata and the header, which makes the file a valid image.</summary>
     public async Task FinishAsync(CancellationToken stop)
     {
-        await CloseTableAsync(stop);
         using var started = hash;
+        var tail = await AppendTailAsync(stop);
+        file.Position = 0;
+        await file.WriteAsync(Header(tail), stop);
+        await file.FlushAsync(stop);
+        Sha256 = hash?.GetHashAndReset();
+    }
+
+    private async Task MapAsync(IEnumerable<MapExtent> stored, long endBytes, CancellationToken stop)
+    {
+        end = endBytes;
+        foreach (var extent in stored)
+        {
+            for (var at = 0L; at < extent.Length; at += ClusterBytes)
+            {
+                await OpenTableAsync(extent.Start + at, stop);
+                Map(extent.Start + at, extent.Kind == MapKind.Zero ? Qcow2L2.Zero : Qcow2L2.Copied | (ulong)(extent.Offset!.Value + at));
+            }
+        }
+    }
+
+    /// <returns>The number of clusters before the tail.</returns>
+    private async Task<long> AppendTailAsync(CancellationToken stop)
+    {
+        await CloseTableAsync(stop);
         var (used, counts) = (end / ClusterBytes, new byte[ClusterBytes]);
         hash = used <= expectedTail && expectedTail - used <= used / 10 ? hash : null;
         var tail = hash is null ? used : expectedTail;
@@ -168,10 +199,7 @@ public sealed class Qcow2Writer(Stream file, long sizeBytes)
         }
         await AppendAsync(places, stop);
         await AppendAsync(l1, stop);
-        file.Position = 0;
-        await file.WriteAsync(Header(tail), stop);
-        await file.FlushAsync(stop);
-        Sha256 = hash?.GetHashAndReset();
+        return tail;
     }
 
     /// <param name="tail">The number of clusters before the tail.</param>

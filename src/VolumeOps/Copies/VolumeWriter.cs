@@ -1,3 +1,4 @@
+using System.Buffers;
 using OvirtSpm.VolumeOps.Devices;
 
 namespace OvirtSpm.VolumeOps.Copies;
@@ -22,6 +23,9 @@ sealed class VolumeWriter(IExtentSpace space, ImageLayer target, GrowLayer? grow
     public long AllocatedBytes => table.AllocatedBytes;
 
     public bool MayShare => target.MayShare;
+
+    /// <inheritdoc cref="IDataDevice.RentBuffer"/>
+    public IMemoryOwner<byte>? RentBuffer(int lengthBytes) => table.Devices[0].RentBuffer(lengthBytes);
 
     public async Task GrowAsync(long bytes)
     {
