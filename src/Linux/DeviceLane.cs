@@ -21,7 +21,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
     readonly string name;
     readonly Lock guard = new();
     readonly Queue<DeviceRequest> queue = [];
-    readonly SemaphoreSlim pending = new(0);
+    readonly LaneSemaphore pending = new();
     readonly List<TaskCompletionSource> drains = [];
     readonly int threads;
     readonly bool inline;
@@ -185,7 +185,10 @@ public sealed class DeviceLane : IDataDevice, IDisposable
             closed = true;
         }
 
-        pending.Release(threads);
+        for (var i = 0; i < threads; i++)
+        {
+            pending.Release();
+        }
     }
 
     ValueTask WriteAsync(DeviceVerb verb, long offsetBytes, ReadOnlyMemory<byte> data)

@@ -11,6 +11,8 @@ static class OpenConnections
 
     public static void Add(Socket socket, DnsEndPoint host) => sockets.Add(socket, host);
 
+    public static bool IsEmpty => !sockets.Any(one => one.Key.Connected);
+
     public static bool LeadTo(string url) => To(url).Any();
 
     /// <summary>Every request that waits for that host then fails.</summary>

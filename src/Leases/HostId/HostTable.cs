@@ -41,8 +41,9 @@ public sealed class HostTable
     /// <summary>The host ids that were ever held or are unreadable, in order. Empty before the first join.</summary>
     public IReadOnlyList<HostView> Snapshot()
     {
-        List<HostView> views = [];
-        foreach (var id in used)
+        var ids = used;
+        List<HostView> views = new(ids.Length);
+        foreach (var id in ids)
         {
             views.Add(Find(id)!.Value);
         }

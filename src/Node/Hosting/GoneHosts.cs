@@ -27,6 +27,11 @@ sealed class GoneHosts(
             deposed.Add(former);
         }
         spm = current;
+        if (OpenConnections.IsEmpty)
+        {
+            deposed.Clear();
+            return Task.CompletedTask;
+        }
         foreach (var view in membership.Keeper?.Hosts.Snapshot() ?? [])
         {
             if (view.Id == membership.Identity.HostId || membership.RecordOf(view.Id, view.Generation) is not { Url: [_, ..] } record)

@@ -21,7 +21,7 @@ sealed class LeaseDowning(ActorSystem system, Akka.Cluster.Cluster cluster) : ID
 
     sealed class Watcher : ReceiveActor, IWithTimers
     {
-        static readonly TimeSpan Pace = TimeSpan.FromSeconds(5);
+        static readonly TimeSpan Pace = TimeSpan.FromSeconds(10);
 
         public Watcher(IMeshDirectory directory, Akka.Cluster.Cluster cluster)
         {

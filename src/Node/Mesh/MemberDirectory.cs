@@ -43,7 +43,7 @@ sealed class MemberDirectory(
     public bool IsInCore =>
         known.Take(membership.Identity.HostId - 1).Count(copies => copies.Newest is { IsClosed: false }) < MeshStep.CoreHosts;
 
-    public Candidate Own => new(membership.Identity.HostId, membership.Preferences.Preference, !membership.Preferences.Maintenance);
+    public Candidate Own => Candidate.Own(membership);
 
     /// <summary>The records of the other live hosts whose API address this host can use.</summary>
     public List<(HostRecord Host, MemberRecord Member)> Others()

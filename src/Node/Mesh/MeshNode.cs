@@ -31,7 +31,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
-    /// <summary>Checks this host's membership and acts on it. Called twice a second.</summary>
+    /// <summary>Checks this host's membership and acts on it. Called once or twice a second.</summary>
     /// <returns>True if a new actor system has started, and its address must be published.</returns>
     /// <param name="hasFailedProbe">Whether the last direct probe of a host id has failed; null if there are no probes.</param>
     public async Task<bool> StepAsync(INodeService node, Func<int, bool>? hasFailedProbe = null)

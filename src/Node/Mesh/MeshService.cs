@@ -55,9 +55,12 @@ sealed class MeshService(
     TimeSpan Time => clock.GetElapsedTime(0);
 
     public Task RunAsync(INodeService node, BackgroundLoops loops, CancellationToken stop) =>
-        loops.EveryAsync("host messaging", Reachability.Pace, () => StepOrForgetAsync(node), stop);
+        loops.EveryAsync("host messaging", NextPause, () => StepOrForgetAsync(node), stop);
 
     public ValueTask DisposeAsync() => mesh?.DisposeAsync() ?? default;
+
+    /// <summary>Other hosts refuse this one until it has published its key, so a node that is joining does not rest long.</summary>
+    TimeSpan NextPause() => isPublished ? network.Reach.Pause : TimeSpan.FromMilliseconds(250);
 
     async Task StepOrForgetAsync(INodeService node)
     {

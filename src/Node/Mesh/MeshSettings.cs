@@ -34,7 +34,7 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.coordinated-shutdown.exit-clr = off
         akka.coordinated-shutdown.run-by-clr-shutdown-hook = off
         akka.coordinated-shutdown.run-by-actor-system-terminate = off
-        akka.scheduler.tick-duration = 500 ms
+        akka.scheduler.tick-duration = 1 s
         akka.actor.default-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
         akka.actor.internal-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
         akka.remote.default-remote-dispatcher.executor = "{{typeof(MeshExecutor).FullName}}, {{assembly}}"
@@ -45,7 +45,7 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.actor.serialization-identifiers { "{{typeof(NoForeignTypes).FullName}}, {{assembly}}" = 1 }
         akka.remote.untrusted-mode = on
         akka.remote.trusted-selection-paths = ["/user/node", "/system/cluster/core/daemon", "/system/cluster/heartbeatReceiver"]
-        akka.remote.transport-failure-detector { heartbeat-interval = 10 s, acceptable-heartbeat-pause = 20 s }
+        akka.remote.transport-failure-detector { heartbeat-interval = 15 s, acceptable-heartbeat-pause = 15 s }
         akka.remote.watch-failure-detector { heartbeat-interval = 30 s, unreachable-nodes-reaper-interval = 30 s }
         akka.remote.resend-interval = 30 s
         akka.remote.system-message-ack-piggyback-timeout = 5 s
@@ -68,10 +68,10 @@ sealed record MeshSettings(IPAddress Bind, string Advertised, int Port)
         akka.cluster.allow-weakly-up-members = 1 s
         akka.cluster.log-info = off
         akka.cluster.roles = ["{{generation.Role}}"]
-        akka.cluster.scheduler.tick-duration = 500 ms
-        akka.cluster { gossip-interval = 5 s, leader-actions-interval = 5 s, unreachable-nodes-reaper-interval = 5 s }
-        akka.cluster.gossip-time-to-live = 10 s
-        akka.cluster.failure-detector { heartbeat-interval = 5 s, acceptable-heartbeat-pause = 10 s, expected-response-after = 5 s }
+        akka.cluster.scheduler.tick-duration = 1 s
+        akka.cluster { gossip-interval = 15 s, leader-actions-interval = 5 s, unreachable-nodes-reaper-interval = 10 s }
+        akka.cluster.gossip-time-to-live = 30 s
+        akka.cluster.failure-detector { heartbeat-interval = 30 s, acceptable-heartbeat-pause = 20 s, expected-response-after = 10 s }
         akka.cluster.failure-detector.monitored-by-nr-of-members = {{MeshStep.CoreHosts}}
         """);
 }

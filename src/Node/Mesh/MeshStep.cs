@@ -12,7 +12,7 @@ abstract record MeshStep
     public const int CoreHosts = 5;
 
     /// <summary>How long this host's actor system may be out of place before a restart. Gossip spreads a join in less.</summary>
-    public static readonly TimeSpan StrayTimeout = TimeSpan.FromSeconds(15);
+    public static readonly TimeSpan StrayTimeout = TimeSpan.FromSeconds(30);
 
     public sealed record Stay : MeshStep;
 

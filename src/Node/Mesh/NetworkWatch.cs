@@ -3,7 +3,7 @@ using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.Node.Mesh;
 
-/// <summary>R32: gives <see cref="Reachability"/> the hosts on the LUN and real probes, and logs what it finds.</summary>
+/// <summary>R32: gives <see cref="PeerReach"/> the hosts on the LUN and real probes, and logs what it finds.</summary>
 /// <param name="isReachedFrom">See <see cref="HttpClusterTransport.IsReachedFromAsync"/>.</param>
 sealed class NetworkWatch(MemberDirectory directory, Func<string, Task<bool>> isReachedFrom, TimeProvider clock, ILogger log)
 {
@@ -14,7 +14,7 @@ sealed class NetworkWatch(MemberDirectory directory, Func<string, Task<bool>> is
     volatile Dictionary<int, TimeSpan?> answeredAt = [];
     TimeSpan? listedAt;
 
-    public Reachability Reach => field ??= new Reachability(ProbeAsync);
+    public PeerReach Reach => field ??= new PeerReach(ProbeAsync);
 
     public NetworkView? View { get; private set; }
 

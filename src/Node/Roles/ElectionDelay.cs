@@ -49,7 +49,7 @@ static class ElectionDelay
     static TimeSpan TurnOf(int rank) => TimeSpan.FromSeconds(rank switch
     {
         < 4 => 0,
-        < Reachability.Surveyors => 2,
+        < Candidate.Leading => 2,
         < 64 => 4,
         _ => 5,
     });

@@ -18,10 +18,10 @@ enum ProbeResult
 /// <param name="probe">Connects to a host's API port. If the flag is set, that host must also connect back.</param>
 sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
 {
-    /// <summary>The shortest interval for a host that answers.</summary>
-    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(3);
+    /// <summary>The shortest interval for a host that answers: three seconds, less the jitter of the steps.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2.75);
 
-    static readonly TimeSpan FailedInterval = TimeSpan.FromSeconds(2), FollowerPace = TimeSpan.FromSeconds(1);
+    static readonly TimeSpan FailedInterval = TimeSpan.FromSeconds(2), FollowerPace = TimeSpan.FromSeconds(1.5);
 
     /// <summary>How many probes one step starts in turn: on the SPM of the hosts that answer, and elsewhere of those that do not.</summary>
     const int TurnsPerStep = 2;
@@ -37,6 +37,8 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
 
     /// <summary>Probes of all hosts have only just started, or are about to, so <see cref="Answering"/> may be too high.</summary>
     public bool IsSurveying { get; private set; }
+
+    public bool AreAllAnswering => Answering == hosts.Count;
 
     public IEnumerable<int> Hosts => hosts.Keys;
 

@@ -15,7 +15,7 @@ sealed record NetworkView(int Others, int Reached, int MostReachedElsewhere)
     /// </summary>
     public static readonly TimeSpan PublishEvery = TimeSpan.FromSeconds(3);
 
-    /// <summary>How often a host reads the reports while it <see cref="Reachability.NeedsReports"/>.</summary>
+    /// <summary>How often a host reads the reports while it <see cref="PeerReach.NeedsReports"/>.</summary>
     public static readonly TimeSpan ReadEvery = TimeSpan.FromSeconds(1);
 
     /// <summary>Older reports are ignored. The limit covers two publication intervals.</summary>

@@ -18,6 +18,7 @@ sealed partial class SpmRole(
     readonly RoleProblems problems = new(clock, log);
     readonly Isolation isolation = new();
     readonly SpmWatch watch = new(membership, clock);
+    readonly OwnRank ownRank = new(membership, clock);
     (int, ulong) recordsReadFor;
     long recordsReadAt;
     (ulong Version, TimeSpan At)? couldSince;
@@ -104,7 +105,9 @@ sealed partial class SpmRole(
                     await ReleaseUnservedAsync(lease);
                 }
                 AskForRole(seen);
-                await PauseAsync(watch.IsOpen ? Least(pace.Poll, RolePace.OpenPoll) : pace.Poll, lost, stop);
+                // The other hosts would not campaign at once anyway, and a new SPM notifies them.
+                var isWatching = watch.IsOpen && ownRank.Value < Candidate.Leading;
+                await PauseAsync(isWatching ? Least(pace.Poll, RolePace.OpenPoll) : pace.Poll, lost, stop);
                 continue;
             }
             var failed = false;
@@ -252,7 +255,7 @@ sealed partial class SpmRole(
         var rivals = (succession?.Candidates() ?? []).Where(other => condition != SpmCondition.Suspected || other.Host != seen.OwnerId)
             .Select(Candidate.Of).ToList();
         var rank = new Candidate(membership.Identity.HostId, preferences.Preference, MayLead: true).RankAmong(rivals);
-        // All hosts poll an open term every second. A preferred host that takes longer is probably restarting.
+        // The first candidates poll an open term every second. A preferred host that takes longer is probably restarting.
         var deference = condition == SpmCondition.Suspected ? RolePace.OpenPoll : pace.Deference;
         var wait = ElectionDelay.Wait(
             membership.Identity.HostId, seen.LeaseVersion, lastNotice, preferences, deference,

@@ -11,13 +11,13 @@ internal sealed class SimSight : INetworkView
     private readonly PoolHost host;
     private readonly Membership membership;
     private readonly TimeProvider clock;
-    private readonly Reachability reach;
+    private readonly PeerReach reach;
     private TimeSpan readAt;
 
     public SimSight(PoolWorld world, PoolHost host, Membership membership, TimeProvider clock)
     {
         (this.world, this.host, this.membership, this.clock) = (world, host, membership, clock);
-        reach = new Reachability(ProbeAsync);
+        reach = new PeerReach(ProbeAsync);
         Look();
     }
 
@@ -55,7 +55,7 @@ internal sealed class SimSight : INetworkView
         }
 
         Now = membership.IsValid ? reach.View : null;
-        clock.CreateTimer(_ => Look(), null, Reachability.Pace, Timeout.InfiniteTimeSpan);
+        clock.CreateTimer(_ => Look(), null, reach.Pause, Timeout.InfiniteTimeSpan);
     }
 
     private void ReadReports(TimeSpan now)

@@ -1,4 +1,5 @@
 using OvirtSpm.Api.Client;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Node.Roles;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
@@ -50,7 +51,7 @@ sealed class SplitModel
     {
         for (var end = Now + TimeSpan.FromSeconds(seconds); Now < end && SteppedDownAfter is null;)
         {
-            Now += Reachability.Pace;
+            Now += TimeSpan.FromMilliseconds(500);
             timeouts.FindAll(timeout => timeout.At <= Now).ForEach(timeout => timeout.Complete());
             timeouts.RemoveAll(timeout => timeout.At <= Now);
             Array.ForEach(hosts, host => host.Step());
@@ -71,22 +72,26 @@ sealed class SplitModel
         readonly SplitModel model;
         readonly int id;
         (ulong Sequence, int Count) published;
-        TimeSpan readAt;
+        TimeSpan readAt, nextAt;
 
         public ModelHost(SplitModel model, Candidate own, List<Candidate> all, TimeSpan readAt)
         {
             (this.model, id, this.readAt) = (model, own.Host, readAt);
-            Reach = new Reachability(ProbeAsync);
+            Reach = new PeerReach(ProbeAsync);
             Reach.List(own, all.Where(other => other != own));
         }
 
-        public Reachability Reach { get; }
+        public PeerReach Reach { get; }
 
         public IEnumerable<int> Failed => Reach.Probed.Where(Reach.HasFailed);
 
         public void Step()
         {
             var now = model.Now;
+            if (now < nextAt)
+            {
+                return;
+            }
             if (now - readAt >= (Reach.NeedsReports ? NetworkView.ReadEvery : TimeSpan.FromSeconds(10)))
             {
                 readAt = now;
@@ -96,6 +101,7 @@ sealed class SplitModel
                 }
             }
             Reach.Step(now, spm: 0);
+            nextAt = now + Reach.Pause;
             model.Accusations.UnionWith(Failed.Select(other => (id, other)));
             if (Reach.IsReportDue(now))
             {

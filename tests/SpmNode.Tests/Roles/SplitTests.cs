@@ -1,4 +1,4 @@
-using OvirtSpm.Node.Roles;
+using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.SpmNode.Tests.Roles;
 
@@ -76,7 +76,7 @@ public sealed class SplitTests
         var (probes, reports) = (model.Probes, model.Reports);
         model.Run(seconds: 30);
 
-        Assert.InRange((model.Probes - probes) / 30, 1, (hosts / 3) + Reachability.Surveyors + 4);
+        Assert.InRange((model.Probes - probes) / 30, 1, (hosts / 3) + Candidate.Leading + 4);
         Assert.Equal((reports, 1), (model.Reports, model.Readers));
         Assert.Empty(model.Accusations);
     }
@@ -85,7 +85,7 @@ public sealed class SplitTests
     [MemberData(nameof(Sizes))]
     public void The_probes_reports_and_readers_of_a_split_and_its_repair_grow_only_with_the_hosts(int hosts)
     {
-        var (model, surveyors) = (new SplitModel(hosts, seed: 1), Reachability.Surveyors + 1);
+        var (model, surveyors) = (new SplitModel(hosts, seed: 1), Candidate.Leading + 1);
         var before = model.Probes;
         model.Split(host => host < hosts - (hosts / 3) ? 0 : 1);
         model.Run(seconds: 16);

@@ -6,8 +6,8 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Block.Power;
 
-/// <summary>R58 to R60: proves that a host is off, without switching anything. The SPM watches all hosts, and a follower the SPM.</summary>
-/// <remarks>It outlives terms, so that a follower that becomes the SPM keeps its evidence about its predecessor.</remarks>
+/// <summary>R58 to R60: proves that a host is off, without switching anything. The SPM watches all hosts.</summary>
+/// <remarks>The first candidates watch the SPM. This outlives terms, so that a new SPM keeps its evidence about its predecessor.</remarks>
 sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power, Func<LeaderRoute> leader, TimeProvider clock, ILogger log)
 {
     const int WitnessesAtOnce = 4;
@@ -25,6 +25,7 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
 
     readonly ConcurrentDictionary<int, WatchedHost> hosts = [];
     readonly MemberRecordStore records = new(domain);
+    readonly OwnRank rank = new(membership, clock);
     volatile int[] watched = [];
     TimeSpan? configurationReadAt;
     bool hasSuspect;
@@ -71,11 +72,10 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
             return;
         }
         var route = leader();
-        var members = keeper.Hosts.Snapshot().Where(view => view.Id < OfflineHostIds.First && view.State != HostState.Free).ToList();
         watched = route switch
         {
-            LeaderRoute.Here => [.. members.Select(view => view.Id).Where(id => id != keeper.HostId)],
-            LeaderRoute.There there => [there.HostId],
+            LeaderRoute.Here => [.. keeper.Hosts.Snapshot().Where(IsOtherMember).Select(view => view.Id)],
+            LeaderRoute.There there => rank.Value < Candidate.Leading ? [there.HostId] : [],
             _ => watched,
         };
         if (watched is [])
@@ -85,7 +85,7 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
         var askedAt = Now;
         var sectors = await keeper.PeekAsync(watched);
         var (answeredAt, isSound) = (Now, keeper.Deadline.Holds(membership.Timing.Expiry - LateBeat));
-        var delay = route is LeaderRoute.Here ? TimeSpan.Zero : members.Count(view => view.Id < keeper.HostId) * Stagger;
+        var delay = route is LeaderRoute.Here ? TimeSpan.Zero : rank.Value * Stagger;
         foreach (var (id, sector) in sectors)
         {
             if (Find(id, sector) is ({ } host, { } record))
@@ -100,6 +100,9 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
             await last;
         }
     }
+
+    bool IsOtherMember(HostView view) =>
+        view.Id < OfflineHostIds.First && view.State != HostState.Free && view.Id != membership.Identity.HostId;
 
     bool BeatsIfConfigured(LeaseKeeper keeper)
     {

@@ -6,12 +6,8 @@ namespace OvirtSpm.Node.Roles;
 /// SPM, so the pool's probes, writes and reads grow no faster than the pool.
 /// </remarks>
 /// <param name="probe">See <see cref="HostProbes"/>.</param>
-sealed class Reachability(Func<int, bool, Task<ProbeResult>> probe)
+sealed class PeerReach(Func<int, bool, Task<ProbeResult>> probe)
 {
-    public const int Surveyors = 16;
-
-    public static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(500);
-
     readonly HostProbes probes = new(probe);
     readonly NetworkReports reports = new();
     Candidate self;
@@ -22,6 +18,9 @@ sealed class Reachability(Func<int, bool, Task<ProbeResult>> probe)
     bool surveys, isSpm;
 
     public NetworkView View { get; private set; } = new(0, 0, 0);
+
+    /// <summary>The time until the next step.</summary>
+    public TimeSpan Pause => TimeSpan.FromSeconds(isSpm || !probes.AreAllAnswering ? 0.5 : 1);
 
     /// <summary>The hosts that this one probes.</summary>
     public IEnumerable<int> Probed => probes.Hosts;
@@ -54,13 +53,12 @@ sealed class Reachability(Func<int, bool, Task<ProbeResult>> probe)
 
     public void Published(TimeSpan now, int count) => reports.Published(now, count);
 
-    /// <summary>Called at the <see cref="Pace"/>.</summary>
     /// <param name="spm">The host id that owns the SPM lease.</param>
     public void Step(TimeSpan now, int? spm)
     {
         isSpm = spm == self.Host;
         var further = FurtherSurveyors(now, spm);
-        surveys = isSpm || rank < Surveyors + further;
+        surveys = isSpm || rank < Candidate.Leading + further;
         if (chosenFor != (surveys, spm))
         {
             chosenFor = (surveys, spm);
