@@ -11,6 +11,8 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
     readonly SharedRun<Task<IReadOnlySet<int>?>> heldHostIds = new();
     readonly VolumeListing volumes = new(pool, clock, volumesLast);
 
+    public int AtOnce { get; init; } = HostAnswer.AtOnce;
+
     public Task<PoolState> ReadAsync() => ReadAsync(new Progress());
 
     /// <summary>After the limit, it returns what is known by then. A host that has not answered yet does not count as silent.</summary>
@@ -45,7 +47,7 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
             {
                 progress.Answers[host.HostId] = answer;
             }
-        }, clock);
+        }, clock, AtOnce);
         var answers = progress.Answers.ToDictionary();
         if (unread.Count == 0 && answers.Values.Any(answer => answer.Report is null)
             && await TryAsync("the hosts", () => heldHostIds.Join(pool.HeldHostIdsAsync), unread) is { } held)

@@ -15,7 +15,12 @@ sealed class HealthWatch(
 
     static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
 
-    readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1));
+    /// <summary>A large pool is surveyed more rarely, so that the reporter's cost stays the same.</summary>
+    static readonly TimeSpan IntervalPerHost = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Nobody waits for it, and a new SPM's handshakes for it must not delay the extends.</summary>
+    readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1)) { AtOnce = 4 };
+    TimeSpan interval = Interval;
     Announcements announcements = new();
     long? reportsSince;
     bool hasAdopted;
@@ -25,7 +30,7 @@ sealed class HealthWatch(
 
     /// <remarks>Storage or a hook may hang, and must not delay the node's exit.</remarks>
     public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
-        loops.EveryAsync("health checks", () => Last is null ? Interval / 3 : Interval, () => StepAsync().WaitAsync(stop), stop);
+        loops.EveryAsync("health checks", () => Last is null ? Interval / 3 : interval, () => StepAsync().WaitAsync(stop), stop);
 
     public async Task StepAsync()
     {
@@ -37,6 +42,7 @@ sealed class HealthWatch(
             return;
         }
         Last = ProblemList.Of(state);
+        interval = TimeSpan.FromTicks(Math.Max(Interval.Ticks, state.Answers.Count * IntervalPerHost.Ticks));
         reportsSince ??= clock.GetTimestamp();
         // Wait until the former reporter's last events have reached the log. Nothing is announced before then.
         if (!hasAdopted && clock.GetElapsedTime(reportsSince.Value) >= Announcements.Settle)

@@ -23,12 +23,12 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Kind: "node", Url.Length: > 0 };
 
     /// <summary>Queries a few hosts at a time. One that is slow to answer gives up its place, so silent ones delay little.</summary>
-    public static async Task ForEachAsync(IEnumerable<HostReply> hosts, Func<HostReply, Task> ask, TimeProvider clock)
+    public static async Task ForEachAsync(IEnumerable<HostReply> hosts, Func<HostReply, Task> ask, TimeProvider clock, int atOnce = AtOnce)
     {
         List<Task> asked = [], places = [];
         foreach (var host in hosts)
         {
-            if (places.Count == AtOnce)
+            if (places.Count == atOnce)
             {
                 places.Remove(await Task.WhenAny(places));
             }

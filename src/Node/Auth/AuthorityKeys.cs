@@ -3,18 +3,31 @@ using System.Runtime.CompilerServices;
 namespace OvirtSpm.Node.Auth;
 
 /// <summary>Fetches the CA key from the pool's other hosts, only over mutual TLS.</summary>
-sealed class AuthorityKeys(IMembers members, Membership membership)
+/// <param name="spm">The host id of the SPM, which creates the key.</param>
+sealed class AuthorityKeys(IMembers members, Membership membership, Func<int?> spm)
 {
+    /// <summary>
+    /// How many hosts a follower asks in one attempt. In a new pool, each host would otherwise connect to all that lack the key, too.
+    /// </summary>
+    const int MostAsked = 8;
+
     static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     readonly HttpClient http = new(new MemberHandler(members)) { Timeout = RequestTimeout };
+    readonly Dictionary<int, long> askedIn = [];
+    long attempt;
 
     /// <returns>The key from each live host that has one.</returns>
     public async IAsyncEnumerable<string> AskAsync([EnumeratorCancellation] CancellationToken stop)
     {
-        foreach (var host in membership.Keeper?.Hosts.Snapshot() ?? [])
+        var (self, leader) = (membership.Identity.HostId, spm());
+        var live = (membership.Keeper?.Hosts.Snapshot() ?? []).Where(host => host.Id != self && host.State == HostState.Live);
+        var turns = live.OrderBy(host => (host.Id != leader, askedIn.GetValueOrDefault(host.Id))).ToList();
+        attempt++;
+        foreach (var host in leader == self ? turns : turns.Take(MostAsked))
         {
-            if (host.Id != membership.Identity.HostId && host.State == HostState.Live && membership.RecordOf(host.Id, host.Generation)?.Url is { Length: > 0 } url
+            askedIn[host.Id] = attempt;
+            if (membership.RecordOf(host.Id, host.Generation)?.Url is { Length: > 0 } url
                 && Uri.TryCreate(url, UriKind.Absolute, out var address) && members.SpeaksTls(address.IdnHost, address.Port)
                 && await AskAsync(RequestTarget.At(url, "/v1/authority/key"), stop) is { } key)
             {

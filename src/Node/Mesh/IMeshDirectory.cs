@@ -18,8 +18,8 @@ interface IMeshDirectory
     /// <summary>Finds a peer by the API address in its host record.</summary>
     Peer? At(string url);
 
-    /// <summary>This host is one of the <see cref="MeshStep.CoreHosts"/>.</summary>
-    bool IsInCore => true;
+    /// <summary>The number of the pool's members with a lower host id, whether they run or not.</summary>
+    int Place => 0;
 
     /// <summary>True if the generation has ended: its host id was released, proven dead, or acquired again.</summary>
     bool IsOver(HostGeneration generation);

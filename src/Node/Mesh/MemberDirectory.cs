@@ -40,8 +40,7 @@ sealed class MemberDirectory(
         _ => null,
     };
 
-    public bool IsInCore =>
-        known.Take(membership.Identity.HostId - 1).Count(copies => copies.Newest is { IsClosed: false }) < MeshStep.CoreHosts;
+    public int Place => known.Take(membership.Identity.HostId - 1).Count(copies => copies.Newest is { IsClosed: false });
 
     public Candidate Own => Candidate.Own(membership);
 

@@ -20,6 +20,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     bool hasFounded, hasLedMany;
     TimeSpan? strayedSince;
     Downing downing = new();
+    Greetings greetings = new();
     TimeSpan pause, nextBegin, began;
     int port = settings.Port;
 
@@ -74,7 +75,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         }
         if (directory.Spm is { } spm && spm != self && directory.Find(spm) is { } peer)
         {
-            now.KeepLink(peer, isCutOff: hasFailedProbe(spm.Host));
+            KeepLink(now, peer, isCutOff: hasFailedProbe(spm.Host));
         }
         return false;
     }
@@ -86,6 +87,20 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
     public async ValueTask DisposeAsync() =>
         await (system is { } last ? EndAsync(last, leaves: directory.Self is null) : Task.CompletedTask);
 
+    void KeepLink(MeshSystem now, Peer spm, bool isCutOff)
+    {
+        if (isCutOff)
+        {
+            now.Lose(spm);
+        }
+        else if (greetings.IsDue(Now, spm, now.Reaches(spm), directory.Place))
+        {
+            _ = now.GreetAsync(spm).NoteDefects("greeting the SPM");
+        }
+    }
+
+    bool IsInCore => directory.Place < MeshStep.CoreHosts;
+
     MeshState Observe(MeshSystem now, HostGeneration self, Func<int, bool> hasFailedProbe)
     {
         var (place, spm) = (now.Place, directory.Spm);
@@ -95,7 +110,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
         strayedSince = why is null ? null : strayedSince ?? Now;
         return new MeshState(self, spm, peer, place, asked, hasFounded, why is null ? null : (why, Now - strayedSince!.Value))
         {
-            IsInCore = directory.IsInCore,
+            IsInCore = IsInCore,
         };
     }
 
@@ -111,7 +126,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
             return "the other hosts have removed this host while it was cut off";
         }
         // Akka never closes an idle connection, so each former SPM would keep one to every host.
-        if (hasLedMany || (now.Place == MeshPlace.Inside && !directory.IsInCore))
+        if (hasLedMany || (now.Place == MeshPlace.Inside && !IsInCore))
         {
             return "this host no longer needs its connections to the other hosts";
         }
@@ -156,7 +171,7 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     async Task EndAsync(MeshSystem former, bool leaves = true)
     {
-        system = null;
+        (system, greetings) = (null, new Greetings());
         (asked, hasFounded, hasLedMany, strayedSince, downing) = (null, false, false, null, new Downing());
         await former.EndAsync(leaves);
     }

@@ -57,6 +57,6 @@ enum MeshPlace
 sealed record MeshState(HostGeneration Self, HostGeneration? Spm, Peer? SpmPeer, MeshPlace Place, Peer? Asked, bool HasFounded,
     (string Why, TimeSpan Lasted)? Stray)
 {
-    /// <inheritdoc cref="IMeshDirectory.IsInCore"/>
+    /// <summary>This host is one of the <see cref="MeshStep.CoreHosts"/>.</summary>
     public bool IsInCore { get; init; } = true;
 }

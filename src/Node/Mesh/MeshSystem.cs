@@ -23,7 +23,6 @@ sealed class MeshSystem : IAsyncDisposable
     readonly Akka.Cluster.Cluster cluster;
     readonly PeerLinks links;
     bool wasInside;
-    (Peer? To, Task Task) greeting = (null, Task.CompletedTask);
 
     MeshSystem(ActorSystem system, HostGeneration generation)
     {
@@ -123,20 +122,24 @@ sealed class MeshSystem : IAsyncDisposable
     /// </summary>
     public bool Reaches(Peer peer) => links.IsOpen(AddressOf(peer));
 
-    /// <summary>Opens the connection to the SPM before a guest needs it, and gives it up when the SPM fails a probe.</summary>
+    /// <summary>Opens the connection to the SPM before a guest needs it.</summary>
     /// <remarks>The greeting is an extend for a nonexistent volume, so that the code path is also JIT-compiled in advance.</remarks>
-    public void KeepLink(Peer spm, bool isCutOff)
+    public async Task GreetAsync(Peer spm)
     {
-        var address = AddressOf(spm);
-        if (isCutOff)
+        var request = new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" };
+        try
         {
-            links.Lose(address);
+            await EndpointOf(spm).Ask<object>(new ExtendMessage(request), GreetingTimeout);
+            links.Open(AddressOf(spm));
         }
-        else if (greeting.To != spm || (greeting.Task.IsCompleted && !links.IsOpen(address)))
+        catch (Exception silent) when (silent is AskTimeoutException or OperationCanceledException)
         {
-            greeting = (spm, GreetAsync(spm).NoteDefects("greeting the SPM"));
+            Lose(spm);
         }
     }
+
+    /// <inheritdoc cref="PeerLinks.Lose"/>
+    public void Lose(Peer peer) => links.Lose(AddressOf(peer));
 
     /// <returns>Null if the peer is unreachable or does not reply in time.</returns>
     /// <exception cref="OperationCanceledException">The caller stopped waiting.</exception>
@@ -179,20 +182,6 @@ sealed class MeshSystem : IAsyncDisposable
         // Silence Akka, which would print irrelevant connection warnings to the terminal during shutdown.
         system.EventStream.SetLogLevel(Akka.Event.Logging.LogLevelFor("off"));
         await system.Terminate();
-    }
-
-    async Task GreetAsync(Peer peer)
-    {
-        var request = new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" };
-        try
-        {
-            await EndpointOf(peer).Ask<object>(new ExtendMessage(request), GreetingTimeout);
-            links.Open(AddressOf(peer));
-        }
-        catch (Exception silent) when (silent is AskTimeoutException or OperationCanceledException)
-        {
-            links.Lose(AddressOf(peer));
-        }
     }
 
     static bool IsLeaving(Member member) => member.Status is MemberStatus.Leaving or MemberStatus.Exiting or MemberStatus.Down;

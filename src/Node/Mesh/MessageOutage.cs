@@ -6,7 +6,7 @@ namespace OvirtSpm.Node.Mesh;
 /// <param name="nameOf">The display name of a host id.</param>
 sealed class MessageOutage(IMeshDirectory directory, Func<int, string> nameOf, ILogger log)
 {
-    /// <summary>Longer than the mesh takes to heal by itself: it may wait for the SPM, and then for the removal of a member.</summary>
+    /// <summary>Longer than the last host of a large pool waits for its turn to connect, and for one more attempt.</summary>
     public static readonly TimeSpan Delay = TimeSpan.FromSeconds(90);
 
     (Peer Spm, TimeSpan Since)? outage;

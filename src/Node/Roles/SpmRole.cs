@@ -105,9 +105,7 @@ sealed partial class SpmRole(
                     await ReleaseUnservedAsync(lease);
                 }
                 AskForRole(seen);
-                // The other hosts would not campaign at once anyway, and a new SPM notifies them.
-                var isWatching = watch.IsOpen && ownRank.Value < Candidate.Leading;
-                await PauseAsync(isWatching ? Least(pace.Poll, RolePace.OpenPoll) : pace.Poll, lost, stop);
+                await PauseAsync(IsWatchingClosely(seen) ? Least(pace.Poll, RolePace.OpenPoll) : pace.Poll, lost, stop);
                 continue;
             }
             var failed = false;
@@ -175,6 +173,17 @@ sealed partial class SpmRole(
         }
         SignalPoll();
         return seen;
+    }
+
+    /// <summary>The later candidates would not campaign at once, so they hurry only while the SPM is about to change.</summary>
+    bool IsWatchingClosely(LeaderView seen)
+    {
+        if (ownRank.Value < Candidate.Leading)
+        {
+            return watch.IsOpen;
+        }
+        var isAnnounced = lastNotice is { Stage: not HandOverStage.Taken } notice && notice.Epoch == seen.LeaseVersion;
+        return seen.IsFree || isAnnounced || Network?.Now is { } view && view.Reached < view.Others;
     }
 
     void SignalPoll()

@@ -40,8 +40,9 @@ sealed class Succession(Membership membership, IPeerNotices peers, TimeProvider 
         NotifyAsync(successor, new HandOverNotice(HandOverStage.Released, Self, epoch, successor.Host, why));
 
     /// <summary>Announces this host as SPM, so that the others route to it without waiting for their next poll.</summary>
-    public Task TakenAsync(ulong epoch) =>
-        Task.WhenAll(Peers().Select(peer => NotifyAsync(peer, new HandOverNotice(HandOverStage.Taken, Self, epoch, Self))));
+    /// <remarks>Each notice needs a handshake while extends are waiting, so a large pool's other hosts rely on their polls.</remarks>
+    public Task TakenAsync(ulong epoch) => Task.WhenAll(
+        Peers().Take(Candidate.Leading).Select(peer => NotifyAsync(peer, new HandOverNotice(HandOverStage.Taken, Self, epoch, Self))));
 
     /// <summary>Requests that the SPM hand its role to this host.</summary>
     /// <exception cref="Refusal">The SPM refused or did not respond.</exception>

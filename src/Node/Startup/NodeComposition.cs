@@ -132,7 +132,7 @@ static class NodeComposition
     static AuthorityKeeper KeepAuthority(NodeParts common, LeaderState leader, NodeAddress address)
     {
         var (options, controlArea, log) = (common.Options, common.Membership.ControlArea, common.Log);
-        var keys = new AuthorityKeys(common.Peers.Members, common.Membership);
+        var keys = new AuthorityKeys(common.Peers.Members, common.Membership, () => leader.Role?.Leader?.OwnerId);
         var instead = options is { TlsCertificate: { } certificate, TlsKey: { } key } ? new OwnCertificate(certificate, key) : null;
         // Load the certificate now, so that a bad one fails at startup instead of at the first connection.
         _ = instead?.Context;

@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Composition;
 /// </summary>
 static class IdleMemory
 {
-    const long QuietBytes = 16L << 20, LeastGrowthBytes = 8L << 20;
+    const long QuietBytes = 16L << 20, LeastGrowthBytes = 6L << 20;
 
     /// <summary>By this time, the code that a node runs routinely has been compiled.</summary>
     static readonly TimeSpan Settled = TimeSpan.FromSeconds(25);
@@ -28,7 +28,7 @@ static class IdleMemory
             {
                 Trim();
                 // The pause grows with the heap, so a node with a large one is trimmed more rarely.
-                limit = Environment.WorkingSet + Math.Max(LeastGrowthBytes, GC.GetTotalMemory(forceFullCollection: false));
+                limit = Environment.WorkingSet + Math.Max(LeastGrowthBytes, GC.GetTotalMemory(forceFullCollection: false) / 2);
             }
         }
     }

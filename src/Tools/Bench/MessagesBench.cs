@@ -39,8 +39,7 @@ static class MessagesBench
         answering.Other = new Peer(new HostGeneration(1, 1), "127.0.0.1", client.Port);
         while (!client.Reaches(asking.Other))
         {
-            client.KeepLink(asking.Other, isCutOff: false);
-            await Task.Delay(100, stop);
+            await client.GreetAsync(asking.Other).WaitAsync(stop);
         }
 
         var lost = 0;

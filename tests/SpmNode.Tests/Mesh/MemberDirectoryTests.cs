@@ -29,7 +29,7 @@ public class MemberDirectoryTests
     }
 
     [Fact]
-    public async Task The_core_consists_of_the_lowest_host_ids_that_have_a_member_record()
+    public async Task The_place_of_a_host_counts_only_the_lower_host_ids_that_have_a_member_record()
     {
         var lun = await TestDomain.LunAsync();
         List<MemberDirectory> directories = [];
@@ -39,7 +39,7 @@ public class MemberDirectoryTests
             await directories[^1].PublishAsync(key, "127.0.0.1", 8400 + id, reached: 0);
             await directories[^1].RefreshAsync();
         }
-        Assert.Equal([true, true, true, true, true, false], directories.Select(directory => directory.IsInCore));
+        Assert.Equal([0, 1, 2, 3, 4, 5], directories.Select(directory => directory.Place));
     }
 
     [Fact]

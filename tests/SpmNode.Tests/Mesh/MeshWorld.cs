@@ -88,6 +88,8 @@ sealed class MeshHost : IMeshDirectory
 
     public bool IsInCore { get; set; } = true;
 
+    public int Place => IsInCore ? 0 : MeshStep.CoreHosts;
+
     public Peer? Peer => Node.System is { } system && system.HostGeneration == Self
         ? new Peer(system.HostGeneration, $"{world.Address}", ToldPort ?? system.Port) : null;
 

@@ -43,7 +43,10 @@ sealed class MetadataWatch(PoolDomain domain, string directory, TimeProvider clo
 
     /// <remarks>Storage that hangs must not keep the node from stopping.</remarks>
     public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
-        loops.EveryAsync("metadata archive", Interval, () => PollAsync().WaitAsync(stop), stop);
+        loops.EveryAsync("metadata archive", NextPause, () => PollAsync().WaitAsync(stop), stop);
+
+    /// <summary>The followers of a large pool poll more rarely, because each poll after a commit reads the whole metadata.</summary>
+    TimeSpan NextPause() => Interval * Math.Clamp(CountHosts() / Candidate.Leading, 1, 10);
 
     public async Task PollAsync()
     {
