@@ -14,7 +14,8 @@ sealed class ScriptedNode : INodeService
     public Func<ExtendVolumeRequest, ExtendVolumeReply> Extend { get; set; } = request =>
         new(Volume.Volume, request.SizeBytes, 1L << 40, 5, 17, [new("pv", 4096, request.SizeBytes)]);
 
-    public IEnumerable<ExtendVolumeRequest> Extends => Asked.OfType<ExtendVolumeRequest>();
+    /// <summary>Without the greetings, with which hosts open their connection for messages.</summary>
+    public IEnumerable<ExtendVolumeRequest> Extends => Asked.OfType<ExtendVolumeRequest>().Where(one => one.Volume != $"{Guid.Empty}");
 
     /// <summary>The host that has every disk active.</summary>
     public int? Writer { get; set; } = 1;
