@@ -28,6 +28,7 @@ sealed class MemberDirectory(
     Task? nextLookup;
     HostGeneration? announced;
     bool promisesBeats;
+    long lateAt = long.MinValue;
     TaskCompletionSource announcement = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public HostGeneration? Self => membership.IsValid ? new HostGeneration(membership.Identity.HostId, membership.Generation) : null;
@@ -121,10 +122,18 @@ sealed class MemberDirectory(
     {
         if (HostOf(key) is null)
         {
+            var began = clock.GetTimestamp();
             await LookupAsync(WaitLimit);
+            if (clock.GetElapsedTime(began) >= WaitLimit - ReadTimeout)
+            {
+                Volatile.Write(ref lateAt, clock.GetTimestamp());
+            }
         }
         return HostOf(key);
     }
+
+    /// <summary>A lookup has just run out of time, so a key that was not found may be a member's.</summary>
+    public bool IsLookupLate => Volatile.Read(ref lateAt) is not long.MinValue and var at && clock.GetElapsedTime(at) < WaitLimit;
 
     /// <remarks>
     /// This blocks a messaging thread, so it waits only for a read that can start immediately. Otherwise Akka reconnects later.

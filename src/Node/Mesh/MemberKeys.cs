@@ -24,7 +24,13 @@ sealed class MemberKeys(NodeKey own, MemberDirectory directory, Action<string, b
 
     public bool IsRejoining(string host, int port) => directory.IsRejoiningAt(host, port);
 
-    public void Refuse(string at, bool answers) => refused(at, answers);
+    public void Refuse(string at, bool answers)
+    {
+        if (!directory.IsLookupLate)
+        {
+            refused(at, answers);
+        }
+    }
 
     public Task DiscoverAsync(string host, int port) => directory.DiscoverAsync(host, port);
 

@@ -21,6 +21,7 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
     /// <summary>The shortest interval for a host that answers: three seconds, less the jitter of the steps.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2.75);
 
+    static readonly TimeSpan RelaxedInterval = TimeSpan.FromSeconds(10);
     static readonly TimeSpan FailedInterval = TimeSpan.FromSeconds(2), FollowerPace = TimeSpan.FromSeconds(1.5);
 
     /// <summary>How many probes one step starts in turn: on the SPM of the hosts that answer, and elsewhere of those that do not.</summary>
@@ -37,6 +38,9 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
 
     /// <summary>Probes of all hosts have only just started, or are about to, so <see cref="Answering"/> may be too high.</summary>
     public bool IsSurveying { get; private set; }
+
+    /// <summary>Hosts that answer are probed only every ten seconds.</summary>
+    public bool IsRelaxed { get; set; }
 
     public bool AreAllAnswering => Answering == hosts.Count;
 
@@ -77,7 +81,9 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
             (surveyedAt, needsSurvey) = (now, false);
         }
         var (turns, retries) = isSpm ? (TurnsPerStep, int.MaxValue) : (now - turnAt < FollowerPace ? 0 : 1, TurnsPerStep);
-        var due = hosts.Where(one => one.Value.Running is null && (surveys || one.Value.IsDue(now))).OrderBy(one => one.Value.StartedAt);
+        var interval = IsRelaxed ? RelaxedInterval : Interval;
+        var due = hosts.Where(one => one.Value.Running is null && (surveys || one.Value.IsDue(now, interval)))
+            .OrderBy(one => one.Value.StartedAt);
         foreach (var (id, host) in due)
         {
             var (isReached, isHostWatched) = (host.Result == ProbeResult.Reached, isWatched(id));
@@ -144,6 +150,7 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
             return before == ProbeResult.Reached && isFailing && !wasOverdue;
         }
 
-        public bool IsDue(TimeSpan now) => IsUrgent || !(now - StartedAt < (Result == ProbeResult.Reached ? Interval : FailedInterval));
+        public bool IsDue(TimeSpan now, TimeSpan interval) =>
+            IsUrgent || !(now - StartedAt < (Result == ProbeResult.Reached ? interval : FailedInterval));
     }
 }

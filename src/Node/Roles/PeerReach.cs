@@ -64,6 +64,7 @@ sealed class PeerReach(Func<int, bool, Task<ProbeResult>> probe)
             chosenFor = (surveys, spm);
             probes.Choose([.. others.Select(host => host.Host).Where(host => surveys || host == spm)]);
         }
+        probes.IsRelaxed = !surveys;
         probes.Step(now, isSpm, host => isSpm ? MissesSomeHost(now, host) : host == spm);
         if (!surveys)
         {

@@ -183,7 +183,7 @@ sealed partial class SpmRole(
             return watch.IsOpen;
         }
         var isAnnounced = lastNotice is { Stage: not HandOverStage.Taken } notice && notice.Epoch == seen.LeaseVersion;
-        return seen.IsFree || isAnnounced || Network?.Now is { } view && view.Reached < view.Others;
+        return seen.IsFree || isAnnounced || watch.IsSilent;
     }
 
     void SignalPoll()

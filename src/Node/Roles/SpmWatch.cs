@@ -23,6 +23,9 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
     /// <summary>At the last poll, the SPM's term was open, so it may be deposed.</summary>
     public bool IsOpen { get; private set; }
 
+    /// <summary>The SPM of an open term has not renewed since the poll before.</summary>
+    public bool IsSilent { get; private set; }
+
     /// <param name="askedAt">The time just before the lease was read.</param>
     public async Task<SpmCondition> PollAsync(LeaderView seen, TimeSpan askedAt)
     {
@@ -30,6 +33,7 @@ sealed class SpmWatch(Membership membership, TimeProvider clock)
         var isOthers = seen is { IsReadable: true, IsFree: false } && seen.OwnerId != membership.Identity.HostId;
         var owner = isOthers ? await membership.Keeper!.PeekAsync(seen.OwnerId) : null;
         var silence = suspicion.Observe(owner is null ? null : (seen.LeaseVersion, owner.Timestamp), askedAt, clock.GetElapsedTime(0));
+        IsSilent = IsOpen && silence > RolePace.OpenPoll;
         if (owner is null || owner.Timestamp == 0 || owner.OwnerGeneration != seen.Generation)
         {
             return owner is null ? SpmCondition.Stays : SpmCondition.HasLeft;

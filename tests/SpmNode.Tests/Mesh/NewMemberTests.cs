@@ -134,6 +134,7 @@ public sealed class NewMemberTests : IAsyncLifetime
         clock.Pass(TimeSpan.FromSeconds(5));
 
         Assert.Null(await lookup.WaitAsync(Hang.Limit));
+        Assert.True(spm.Directory.IsLookupLate);
         storage.SetResult();
     }
 
