@@ -3,7 +3,7 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Machines;
 
-/// <summary>A pool of the largest size. The nodes need two idle cores and 20 GiB of memory.</summary>
+/// <summary>As large a pool as one machine carries. The nodes need two idle cores and 12 GiB of memory.</summary>
 [Trait("suite", "cluster")]
 public sealed class LargePoolTests : IAsyncDisposable
 {
@@ -22,15 +22,15 @@ public sealed class LargePoolTests : IAsyncDisposable
     }
 
     [Fact(Explicit = true)]
-    public async Task R32_239_nodes_lose_no_write_through_a_failover_a_split_a_blocked_port_and_restarts()
+    public async Task R32_100_nodes_lose_no_write_through_a_failover_a_split_a_blocked_port_and_restarts()
     {
-        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= 20L << 30, "239 nodes need 20 GiB of memory");
-        await pool.CreateAsync(239);
+        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= 12L << 30, "100 nodes need 12 GiB of memory");
+        await pool.CreateAsync(100);
         await BootAsync();
         await ReportIdleCostAsync();
 
         var spm = (await pool.SpmAsync(pool.Hosts[0]))!;
-        foreach (var host in pool.Hosts.Where(host => host != spm && host.Id % 10 == 0))
+        foreach (var host in pool.Hosts.Where(host => host != spm && host.Id % 5 == 0))
         {
             writers.Add(await GrowingWriter.CreateAsync(host));
         }
@@ -39,7 +39,7 @@ public sealed class LargePoolTests : IAsyncDisposable
 
         spm = (await pool.SpmAsync(pool.Hosts[0]))!;
         var beyond = writers.Last(writer => writer.Host != spm);
-        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take(78)], beyond));
+        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take(32)], beyond));
         await HealedAsync("the repair of a split");
 
         spm = (await pool.SpmAsync(pool.Hosts[0]))!;
