@@ -1,3 +1,5 @@
+using OvirtSpm.Linux;
+
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>R23: stops a node's renewals when the special volumes are moved, as by pvmove, or reverted (R57).</summary>
@@ -26,7 +28,9 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
     /// <summary>Renews the host id until the renewals end or the special volumes move. After a move, nothing may be written.</summary>
     public async Task<LeaseLost> RenewAsync(LeaseKeeper keeper, CancellationTokenSource renewing)
     {
-        var ended = keeper.RunAsync(renewing.Token);
+        var stop = renewing.Token;
+        // The simulation has a clock of its own, and only one thread.
+        var ended = clock is BootTimeProvider ? RenewalThread.RunAsync(() => keeper.RunAsync(stop)) : keeper.RunAsync(stop);
         while (true)
         {
             // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.
