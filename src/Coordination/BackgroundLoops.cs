@@ -62,7 +62,7 @@ sealed class BackgroundLoops(TimeProvider clock, ILogger log)
                     Note(loop, failed);
                 }
             }
-            await Pause.UntilTickAsync(pause(), clock, stop);
+            await Ticker.PauseAsync(pause(), clock, stop);
         }
         reported.TryRemove(loop, out _);
     }

@@ -52,14 +52,9 @@ sealed partial class SpmRole(
     public TimeSpan? VacantFor => Role is RoleName.Following or RoleName.Campaigning ? Now - couldSince?.At : null;
 
     /// <summary>Why no host may replace the SPM, with the remedy; null if one may.</summary>
-    public string? WhyNoSuccessor
-    {
-        get
-        {
-            var hasCandidate = succession?.Candidates().Any(other => other.Host != Leader?.OwnerId) == true;
-            return membership.Preferences.Maintenance && !hasCandidate ? NoSuccessor.Explain([membership.Identity.Name]) : null;
-        }
-    }
+    public string? WhyNoSuccessor =>
+        membership.Preferences.Maintenance && succession?.Candidates().Any(other => other.Host != Leader?.OwnerId) != true
+            ? NoSuccessor.Explain([membership.Identity.Name]) : null;
 
     /// <summary>Why this host cannot campaign, as when the lease is unreadable or another program holds a host id (R23).</summary>
     public string? WhyNotElected { get; private set; }
@@ -298,7 +293,7 @@ sealed partial class SpmRole(
     async Task PauseAsync(TimeSpan pause, Task<LeaseLost> lost, CancellationToken stop)
     {
         var poke = poked;
-        await Task.WhenAny(lost, Pause.UntilTickAsync(pause, clock, stop), poke.Task);
+        await Task.WhenAny(lost, Ticker.PauseAsync(pause, clock, stop), poke.Task);
         if (poke.Task.IsCompleted)
         {
             poked = Signal();

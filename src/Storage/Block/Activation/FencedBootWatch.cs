@@ -28,7 +28,7 @@ sealed class FencedBootWatch(Membership membership, ActivationMaps maps, VolumeA
             {
                 reading = ReadAsync().NoteDefects("looking for this boot's fence");
             }
-            await Task.WhenAny(maps.Fenced, Pause.UntilTickAsync(Interval, clock, stop));
+            await Task.WhenAny(maps.Fenced, Ticker.PauseAsync(Interval, clock, stop));
         }
         log.Error(FencedHost.Explain("this host"));
         while (!await TryDropAsync() && !stop.IsCancellationRequested)
