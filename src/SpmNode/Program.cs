@@ -1,3 +1,7 @@
+if (args is ["node", ..])
+{
+    TieredCompilation.RestartWithout();
+}
 // Only nodes have metrics. Setting up those of the HTTP client would take a tenth of a short command's time.
 if (args is ["status" or "complete" or "disk" or "volume" or "snapshot" or "guest" or "host" or "task" or "libvirt", ..])
 {
