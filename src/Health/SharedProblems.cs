@@ -8,22 +8,23 @@ static class SharedProblems
     /// <returns>The problems in their order, with each shared one in the place of its first host.</returns>
     public static List<ProblemReply> Fold(List<ProblemReply> problems)
     {
-        var kinds = problems.Where(IsOfHosts).ToLookup(KindOf);
+        var shared = problems.Where(IsOfHosts).GroupBy(KindOf).Where(same => IsShared([.. same])).ToDictionary(same => same.Key);
         List<ProblemReply> folded = [];
         foreach (var problem in problems)
         {
-            List<ProblemReply> same = IsOfHosts(problem) ? [.. kinds[KindOf(problem)]] : [];
-            if (same.Count < KnownHost.Many || HostsOf(same).Count < KnownHost.Many)
+            if (!IsOfHosts(problem) || !shared.TryGetValue(KindOf(problem), out var same))
             {
                 folded.Add(problem);
             }
-            else if (ReferenceEquals(problem, same[0]))
+            else if (ReferenceEquals(problem, same.First()))
             {
-                folded.Add(Merge(same));
+                folded.Add(Merge([.. same]));
             }
         }
         return folded;
     }
+
+    static bool IsShared(List<ProblemReply> same) => same.Count >= KnownHost.Many && HostsOf(same).Count >= KnownHost.Many;
 
     static bool IsOfHosts(ProblemReply problem) => problem is { Hosts: not [], Guests: [] };
 
@@ -43,7 +44,9 @@ static class SharedProblems
         return first with
         {
             Title = isNamed ? $"{first.Title}, and {hosts.Count - 1} more hosts have the same problem" : first.Title,
-            Text = $"{hosts.Count} hosts have one problem: {Words.Names(hosts)}. For example, {first.Text}",
+            // An example that is about many hosts names some of them already.
+            Text = first.Hosts.Count >= KnownHost.Many ? $"{hosts.Count} hosts have one problem. For example, {first.Text}"
+                : $"{hosts.Count} hosts have one problem: {Words.Names(hosts)}. For example, {first.Text}",
             Warning = null,
             Hosts = hosts,
             Disks = [.. same.SelectMany(problem => problem.Disks).Distinct()],
