@@ -29,7 +29,9 @@ static class NodeSocket
         }
         try
         {
-            await using var connection = await ConnectAsync(new DnsEndPoint(node.IdnHost, node.Port), CancellationToken.None);
+            await using var connection = (NetworkStream)await ConnectAsync(new DnsEndPoint(node.IdnHost, node.Port), default);
+            // After a reset, the other kernel drops the connection without waking the node.
+            connection.Socket.Close(0);
             return true;
         }
         catch (Exception failed) when (failed is SocketException or IOException or TimeoutException or ArgumentException)

@@ -11,23 +11,21 @@ static class OpenConnections
 
     public static void Add(Socket socket, DnsEndPoint host) => sockets.Add(socket, host);
 
-    public static bool IsEmpty => !sockets.Any(one => one.Key.Connected);
+    /// <summary>The addresses that have an open connection.</summary>
+    public static HashSet<(string Host, int Port)> Ends() => [.. sockets.Where(one => one.Key.Connected).Select(one => EndOf(one.Value))];
 
-    public static bool LeadTo(string url) => To(url).Any();
+    public static (string Host, int Port) EndOf(string url) =>
+        Uri.TryCreate(url, UriKind.Absolute, out var node) ? (node.IdnHost, node.Port) : default;
 
     /// <summary>Every request that waits for that host then fails.</summary>
     public static void Abort(string url)
     {
-        foreach (var socket in To(url))
+        var end = EndOf(url);
+        foreach (var (socket, _) in sockets.Where(one => one.Key.Connected && EndOf(one.Value) == end))
         {
             socket.Close(0);
         }
     }
 
-    static IEnumerable<Socket> To(string url)
-    {
-        var node = new Uri(url);
-        return sockets.Where(one => one.Key.Connected && one.Value.Host.Trim('[', ']') == node.IdnHost && one.Value.Port == node.Port)
-            .Select(one => one.Key);
-    }
+    static (string Host, int Port) EndOf(DnsEndPoint host) => (host.Host.Trim('[', ']'), host.Port);
 }

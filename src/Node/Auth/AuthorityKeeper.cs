@@ -107,10 +107,9 @@ sealed class AuthorityKeeper(
                 }
                 return;
             }
-            var pin = GrantList.PinOf(record)!;
-            if (own?.Pin != pin || !own.Certificate.AsSpan().SequenceEqual(record.Certificate))
+            if (own is null || !own.Certificate.AsSpan().SequenceEqual(record.Certificate))
             {
-                var found = Read(pin, record.Certificate) ?? await FetchAsync(record.Certificate, stop);
+                var found = Read(GrantList.PinOf(record)!, record.Certificate) ?? await FetchAsync(record.Certificate, stop);
                 failures = found is null ? failures + 1 : 0;
                 if (found is null)
                 {
@@ -121,7 +120,7 @@ sealed class AuthorityKeeper(
             if (!own!.HasKeyUsage && leading() is not null)
             {
                 // Reissue the CA with the same key and name, so that tokens and copies of the old certificate stay valid.
-                await InstallAsync(pin, Authority.Create(controlArea.Superblock.Pool, own.Key));
+                await InstallAsync(own.Pin, Authority.Create(controlArea.Superblock.Pool, own.Key));
             }
             // The certificate's dates are on the wall clock, which may be corrected in either direction.
             if ((clock.GetUtcNow() - signedAt).Duration() >= SignEvery)

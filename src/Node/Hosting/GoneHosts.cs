@@ -12,8 +12,7 @@ sealed class GoneHosts(
 
     readonly Dictionary<int, (Task Probe, long At)> probes = [];
 
-    /// <summary>The hosts that have lost the SPM role, and are yet to be probed.</summary>
-    readonly HashSet<int> deposed = [];
+    (HashSet<(string, int)> Ends, IReadOnlyList<HostRecordPair>? Records, List<int> Hosts) connected = ([], null, []);
     int? spm;
 
     public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
@@ -22,28 +21,29 @@ sealed class GoneHosts(
     Task StepAsync()
     {
         var current = leader() is LeaderRoute.There there ? there.HostId : (int?)null;
-        if (spm is { } former && former != current)
-        {
-            deposed.Add(former);
-        }
+        var deposed = spm == current ? null : spm;
         spm = current;
-        if (OpenConnections.IsEmpty)
+        foreach (var id in FindConnectedHosts())
         {
-            deposed.Clear();
-            return Task.CompletedTask;
-        }
-        foreach (var view in membership.Keeper?.Hosts.Snapshot() ?? [])
-        {
-            if (view.Id == membership.Identity.HostId || membership.RecordOf(view.Id, view.Generation) is not { Url: [_, ..] } record)
+            if (membership.Keeper?.Hosts.Find(id) is { } view && membership.RecordOf(id, view.Generation) is { Url: [_, ..] } record
+                && (id == deposed || (IsDue(id) && SeemsGone(view, record))))
             {
-                continue;
-            }
-            if (deposed.Remove(view.Id) || IsDue(view.Id) && SeemsGone(view, record))
-            {
-                probes[view.Id] = (AbortUnlessAnsweredAsync(record.Url).NoteDefects("probing a lost host"), clock.GetTimestamp());
+                probes[id] = (AbortUnlessAnsweredAsync(record.Url).NoteDefects("probing a lost host"), clock.GetTimestamp());
             }
         }
         return Task.CompletedTask;
+    }
+
+    /// <summary>Looks through the pool's records only when they or the connections have changed.</summary>
+    List<int> FindConnectedHosts()
+    {
+        var (ends, records) = (OpenConnections.Ends(), membership.Records);
+        if (records != connected.Records || !ends.SetEquals(connected.Ends))
+        {
+            var hosts = records.Select(pair => pair.Newest).OfType<HostRecord>().Where(one => one.Host != membership.Identity.HostId);
+            connected = (ends, records, [.. hosts.Where(one => ends.Contains(OpenConnections.EndOf(one.Url))).Select(one => one.Host)]);
+        }
+        return connected.Hosts;
     }
 
     bool IsDue(int host) =>
@@ -55,7 +55,7 @@ sealed class GoneHosts(
 
     async Task AbortUnlessAnsweredAsync(string url)
     {
-        if (OpenConnections.LeadTo(url) && !await answers(url))
+        if (!await answers(url))
         {
             OpenConnections.Abort(url);
         }

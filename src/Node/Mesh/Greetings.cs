@@ -16,16 +16,27 @@ sealed class Greetings
     /// <param name="place">See <see cref="IMeshDirectory.Place"/>.</param>
     public bool IsDue(TimeSpan now, Peer spm, bool isLinked, int place)
     {
-        if (spm != greeted || (isLinked && hasGreeted))
+        if (spm != greeted)
         {
-            hasGreeted &= spm == greeted;
-            (greeted, dueAt, pause) = (spm, now + (Math.Max(0, place - Candidate.Leading) * Turn), FirstPause);
+            (greeted, hasGreeted) = (spm, false);
+            WaitForTurn(now, place);
         }
-        if ((isLinked && hasGreeted) || now < dueAt)
+        if (isLinked && hasGreeted)
+        {
+            WaitForTurn(now, place);
+            return false;
+        }
+        if (now < dueAt)
         {
             return false;
         }
-        (hasGreeted, dueAt, pause) = (true, now + pause, pause < LongestPause ? 2 * pause : pause);
+        (hasGreeted, dueAt) = (true, now + pause);
+        if (pause < LongestPause)
+        {
+            pause *= 2;
+        }
         return true;
     }
+
+    void WaitForTurn(TimeSpan now, int place) => (dueAt, pause) = (now + (Math.Max(0, place - Candidate.Leading) * Turn), FirstPause);
 }

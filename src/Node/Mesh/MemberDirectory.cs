@@ -41,7 +41,7 @@ sealed class MemberDirectory(
         _ => null,
     };
 
-    public int Place => known.Take(membership.Identity.HostId - 1).Count(copies => copies.Newest is { IsClosed: false });
+    public int Place { get; private set; }
 
     public Candidate Own => Candidate.Own(membership);
 
@@ -270,6 +270,7 @@ sealed class MemberDirectory(
         // Yield first: the caller may hold a lock, and the first read blocks to open the device.
         await Task.Yield();
         known = await store.ReadUpToAsync(highest);
+        Place = known.Take(membership.Identity.HostId - 1).Count(copies => copies.Newest is { IsClosed: false });
     }
 
     /// <summary>Finds the host that has a key. Closed records and generations that have ended do not count.</summary>

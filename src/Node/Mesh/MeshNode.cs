@@ -51,11 +51,13 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
             return Now >= nextBegin && await BeginAsync(self, node);
         }
         var due = downing.Next(Now, now.Unreachable, now.AwaitsRemoval, hasFailedProbe);
-        if (directory.Spm == self)
+        var spm = directory.Spm;
+        if (spm == self)
         {
             due.Where(member => member != self).ToList().ForEach(now.Down);
         }
-        switch (MeshStep.Next(Observe(now, self, hasFailedProbe)))
+        var peer = spm is { } there && there != self ? directory.Find(there) : null;
+        switch (MeshStep.Next(Observe(now, self, spm, peer, hasFailedProbe)))
         {
             case MeshStep.Found:
                 hasFounded = true;
@@ -73,9 +75,9 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
                 pause = TimeSpan.Zero;
                 break;
         }
-        if (directory.Spm is { } spm && spm != self && directory.Find(spm) is { } peer)
+        if (peer is not null)
         {
-            KeepLink(now, peer, isCutOff: hasFailedProbe(spm.Host));
+            KeepLink(now, peer, isCutOff: hasFailedProbe(peer.HostGeneration.Host));
         }
         return false;
     }
@@ -101,14 +103,12 @@ sealed class MeshNode(MeshSettings settings, NodeKey key, IMeshDirectory directo
 
     bool IsInCore => directory.Place < MeshStep.CoreHosts;
 
-    MeshState Observe(MeshSystem now, HostGeneration self, Func<int, bool> hasFailedProbe)
+    MeshState Observe(MeshSystem now, HostGeneration self, HostGeneration? spm, Peer? peer, Func<int, bool> hasFailedProbe)
     {
-        var (place, spm) = (now.Place, directory.Spm);
-        var peer = spm is { } there && there != self ? directory.Find(there) : null;
         hasLedMany |= spm == self && now.Links > MeshStep.CoreHosts;
         var why = peer is null ? null : WhyStray(now, peer.HostGeneration, hasFailedProbe);
         strayedSince = why is null ? null : strayedSince ?? Now;
-        return new MeshState(self, spm, peer, place, asked, hasFounded, why is null ? null : (why, Now - strayedSince!.Value))
+        return new MeshState(self, spm, peer, now.Place, asked, hasFounded, why is null ? null : (why, Now - strayedSince!.Value))
         {
             IsInCore = IsInCore,
         };

@@ -22,7 +22,7 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2.75);
 
     static readonly TimeSpan RelaxedInterval = TimeSpan.FromSeconds(10);
-    static readonly TimeSpan FailedInterval = TimeSpan.FromSeconds(2), FollowerPace = TimeSpan.FromSeconds(1.5);
+    static readonly TimeSpan FailedInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>How many probes one step starts in turn: on the SPM of the hosts that answer, and elsewhere of those that do not.</summary>
     const int TurnsPerStep = 2;
@@ -80,7 +80,11 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
         {
             (surveyedAt, needsSurvey) = (now, false);
         }
-        var (turns, retries) = isSpm ? (TurnsPerStep, int.MaxValue) : (now - turnAt < FollowerPace ? 0 : 1, TurnsPerStep);
+        var (turns, retries) = (TurnsPerStep, int.MaxValue);
+        if (!isSpm)
+        {
+            (turns, retries) = (now - turnAt < Interval ? 0 : 1, TurnsPerStep);
+        }
         var interval = IsRelaxed ? RelaxedInterval : Interval;
         var due = hosts.Where(one => one.Value.Running is null && (surveys || one.Value.IsDue(now, interval)))
             .OrderBy(one => one.Value.StartedAt);
@@ -89,11 +93,18 @@ sealed class HostProbes(Func<int, bool, Task<ProbeResult>> probe)
             var (isReached, isHostWatched) = (host.Result == ProbeResult.Reached, isWatched(id));
             if (!surveys && !host.IsUrgent && !isHostWatched)
             {
-                if ((isReached ? turns-- : retries--) <= 0)
+                if (isReached && turns > 0)
+                {
+                    (turns, turnAt) = (turns - 1, now);
+                }
+                else if (!isReached && retries > 0)
+                {
+                    retries--;
+                }
+                else
                 {
                     continue;
                 }
-                turnAt = isReached ? now : turnAt;
             }
             (host.StartedAt, host.IsUrgent) = (now, false);
             host.Running = probe(id, isSpm && (hadOneWayHost || isHostWatched));

@@ -3,7 +3,7 @@ namespace OvirtSpm.Node.Roles;
 /// <summary>R32: decides by probes alone which hosts this one reaches, whichever transport carries the requests. It does no I/O.</summary>
 /// <remarks>
 /// Only the SPM and the first few candidates, the <i>surveyors</i>, probe all hosts and publish a count. The other hosts probe only the
-/// SPM, so the pool's probes, writes and reads grow no faster than the pool.
+/// SPM, so the pool's probes and writes grow no faster than the pool.
 /// </remarks>
 /// <param name="probe">See <see cref="HostProbes"/>.</param>
 sealed class PeerReach(Func<int, bool, Task<ProbeResult>> probe)

@@ -223,6 +223,9 @@ static class NodeHost
         try
         {
             socket.Bind(endpoint);
+            // Every client speaks first, so a probe, which sends nothing, need not wake this process.
+            const int TcpDeferAccept = 9, Seconds = 1;
+            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpDeferAccept, BitConverter.GetBytes(Seconds));
             socket.Listen(512);
             return socket;
         }

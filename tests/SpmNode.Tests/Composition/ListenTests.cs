@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using OvirtSpm.Api.Client;
 using OvirtSpm.Contracts;
 using OvirtSpm.SpmNode.Composition;
 
@@ -14,6 +15,20 @@ public sealed class ListenTests
         using var first = NodeHost.Listen("127.0.0.1:0");
         var refusal = Assert.Throws<Refusal>(() => NodeHost.Listen($"{first.LocalEndPoint}"));
         Assert.Equal(RefusalCode.Conflict, refusal.Code);
+    }
+
+    [Fact]
+    public async Task A_probe_is_answered_by_the_kernel_and_never_reaches_the_node()
+    {
+        using var listener = NodeHost.Listen("127.0.0.1:0");
+        Assert.True(await NodeSocket.AcceptsAsync($"http://{listener.LocalEndPoint}"));
+        using var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        await client.ConnectAsync(listener.LocalEndPoint!, TestContext.Current.CancellationToken);
+        client.Send("G"u8);
+
+        using var first = await listener.AcceptAsync(TestContext.Current.CancellationToken);
+
+        Assert.Equal(client.LocalEndPoint, first.RemoteEndPoint);
     }
 
     [Fact]
