@@ -44,3 +44,6 @@ public sealed record DelegationReply(string Session, bool IsUpload, long SizeByt
 /// <param name="Path">The volume's file, relative to the domain's directory; null on a LUN.</param>
 public sealed record DelegatedLayer(
     string Volume, bool IsRaw, long SizeBytes, bool HasParent, bool IsBlank, long CapacityBytes, string? Path);
+
+/// <param name="IsShared">False if the two SPMs of a move are on different machines.</param>
+public sealed record MemoryReply(bool IsShared);

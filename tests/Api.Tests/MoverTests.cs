@@ -2,8 +2,10 @@ using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Grants;
+using OvirtSpm.Linux;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Tests.Doubles;
+using OvirtSpm.VolumeOps.Copies;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Api.Tests;
@@ -16,13 +18,14 @@ public sealed class MoverTests : IAsyncLifetime
     readonly ScriptedCallers callers = new() { Caller = new(Role.Mover, "'move-1', through host id 2", HasToken: true) };
     ServedPool pool = null!;
     TestTerm target = null!;
+    Func<ChannelRequest, ISharedMemory?> openMemory = SharedMemory.TryOpen;
 
     static CancellationToken Stop => TestContext.Current.CancellationToken;
 
     public async ValueTask InitializeAsync()
     {
         (var source, target) = await MovePools.StartAsync();
-        pool = await ServedPool.StartAsync(source, options: new(callers));
+        pool = await ServedPool.StartAsync(source, options: new(callers) { OpenMemory = address => openMemory(address) });
         using var authority = Authority.Create(source.Domain.Superblock.Pool);
         await new GrantChanges(source.Domain, source.Term.Fence, TimeProvider.System).SetAuthorityAsync(authority.Certificate, null);
         await AskAsync(new CreateVolumeRequest($"{Guid.NewGuid()}", null, 1 << 20, "cow", "other"));
@@ -41,6 +44,51 @@ public sealed class MoverTests : IAsyncLifetime
         Assert.Equal((false, true), (MovePools.Find(pool.Term) is not null, MovePools.Find(target) is not null));
         var refused = await Assert.ThrowsAsync<Refusal>(() => source.DepartAsync("other", _ => Task.CompletedTask));
         Assert.Equal(RefusalCode.Denied, refused.Code);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_data_goes_through_shared_memory_only_if_both_are_on_one_machine(bool isOnThisMachine)
+    {
+        openMemory = isOnThisMachine ? SharedMemory.TryOpen : _ => null;
+        await AskAsync(new AddGrantRequest("move-1", "mover", secret));
+        await using var source = await RemoteMoveSource.OpenAsync(pool.Url, pool.Ids, TimeProvider.System);
+        source.CreateMemory = SharedMemory.TryCreate;
+        await source.LendAsync("disk", async chain =>
+        {
+            Assert.Equal(isOnThisMachine, !chain.Buffers.IsEmpty);
+            var (overHttp, other) = (new byte[8192], isOnThisMachine ? chain.Buffers.Slice(4096, 8192) : new byte[8192]);
+            await chain.ReadAsync(chain.Volumes[0].Uuid, 4096, overHttp);
+            other.Span.Fill(0xEE);
+            await chain.ReadAsync(chain.Volumes[0].Uuid, 4096, other);
+            Assert.Equal(overHttp, other.ToArray());
+        });
+
+        await new VolumeMove(source, target.Arriving).RunAsync("disk", new Progress<double>(), Stop);
+
+        await MovePools.CheckContentAsync(target, "after the move");
+    }
+
+    [Theory]
+    [InlineData("0-4095", -4096)]
+    [InlineData("0-8191", CopyPipeline.LargeBufferBytes - 4096)]
+    [InlineData("1-4096", 0)]
+    [InlineData("z0-4095", 0)]
+    public async Task A_read_that_does_not_suit_the_shared_memory_is_refused(string range, int offset)
+    {
+        await AskAsync(new AddGrantRequest("move-1", "mover", secret));
+        await using var client = new NodeClient(pool.Url);
+        var id = pool.Ids.Next();
+        var volume = (await client.BeginDepartureAsync(new("disk", TestDomain.Uuid, id))).Volumes[0].Volume;
+        using var memory = SharedMemory.TryCreate()!;
+        Assert.True((await client.ShareMemoryAsync(id, memory.Address)).IsShared);
+        Assert.False((await client.ShareMemoryAsync(id, memory.Address)).IsShared);
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => client.FillMemoryAsync(id, volume, RangeList.Parse(range, 8192)[0], offset));
+
+        Assert.Equal(RefusalCode.Invalid, refused.Code);
+        await client.EndTaskAsync(id);
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 using OvirtSpm.Formats.Journal;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Client;
 
@@ -28,6 +29,9 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         (nodes, this.ids, this.clock, this.connect) = ([url], ids, clock, connect);
 
     public Guid Domain { get; private set; }
+
+    /// <inheritdoc cref="RemoteTransfer.CreateMemory"/>
+    public Func<ISharedMemory?> CreateMemory { get; set; } = () => null;
 
     /// <param name="url">Any node of the pool.</param>
     /// <param name="token">The access token; null if the source accepts this host without one.</param>
@@ -97,10 +101,13 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             var keeping = KeepAliveAsync(spm, id, ended.Token);
             try
             {
-                await copy(new Leaving(spm, id, reply.ExtentBytes, DepartingChain.Read(reply))
+                var chain = new RemoteChain(spm, id, reply.ExtentBytes, DepartingChain.Read(reply))
                 {
                     Departure = !stays && RequestId.TryParse(id, out var departure) ? departure : null,
-                });
+                };
+                using var memory = CreateMemory();
+                await (memory is null ? Task.CompletedTask : chain.OfferAsync(memory));
+                await copy(chain);
             }
             finally
             {
@@ -227,15 +234,4 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
     NodeClient At(string url) => url.TrimStart().StartsWith(LocalSocket.Scheme, StringComparison.OrdinalIgnoreCase)
         ? throw Refusal.Invalid($"'{url}' is not an address at which this pool's SPM can contact another pool: "
             + "http://HOST:PORT is expected.") : clients.GetOrAdd(url, connect);
-
-    sealed class Leaving(NodeClient spm, string id, long extentBytes, IReadOnlyList<MovedVolume> volumes) : ILeavingChain
-    {
-        public RequestId? Departure { get; init; }
-
-        public long ExtentBytes => extentBytes;
-
-        public IReadOnlyList<MovedVolume> Volumes => volumes;
-
-        public Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into) => spm.GetAsync(id, volume, offsetBytes, into);
-    }
 }

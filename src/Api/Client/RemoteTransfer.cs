@@ -21,7 +21,7 @@ sealed class RemoteTransfer(
     /// <summary>Creates the file of an export.</summary>
     public Func<string, Stream> CreateFile { get; init; } = path => new FileStream(path, FileMode.CreateNew);
 
-    /// <summary>Creates the memory for a <see cref="TransferChannel"/>; it returns null if that is not possible.</summary>
+    /// <summary>Creates memory that a node on this machine can map; it returns null if that is not possible.</summary>
     public Func<ISharedMemory?> CreateMemory { get; init; } = () => null;
 
     public async Task<VolumeReply> ImportAsync(CreateVolumeRequest request, ImageSource file, IProgress<double> progress, CancellationToken stop)

@@ -103,6 +103,7 @@ static class ApiServer
         GuestControlRoutes.Map(app, node, settings.Guests);
         RestartRoutes.Map(app, node);
         TransferRoutes.Map(app, node, settings.Memory);
+        MoveRoutes.Map(app, node, settings);
         ChannelRoutes.Map(app, node, settings.Channels);
         ApiDocument.Map(app);
         PageRoutes.Map(app, node, settings);

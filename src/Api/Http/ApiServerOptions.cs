@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net.Sockets;
 using OvirtSpm.Coordination;
 using OvirtSpm.Health;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Api.Http;
 
@@ -41,6 +42,9 @@ sealed class ApiServerOptions(
 
     /// <summary>The buffers for disk data that is sent or received over HTTP.</summary>
     public MemoryPool<byte> Memory { get; init; } = MemoryPool<byte>.Shared;
+
+    /// <summary>Maps the memory of another process on this machine; it returns null if that is not possible.</summary>
+    public Func<ChannelRequest, ISharedMemory?> OpenMemory { get; init; } = _ => null;
 
     public IMembers? Members => members;
 

@@ -14,7 +14,7 @@ namespace OvirtSpm.Api.Http;
 /// </remarks>
 static class TransferRoutes
 {
-    const int PieceBytes = 1 << 20;
+    public const int PieceBytes = 1 << 20;
 
     public static void Map(WebApplication app, INodeService node, MemoryPool<byte> memory)
     {
@@ -46,7 +46,6 @@ static class TransferRoutes
         app.MapMethods("/v1/transfers/{transfer}/content", ["GET", "HEAD"], Role.Operator, what: null,
             (string transfer, string? ranges, HttpContext http) => ApiServer.AtLeaderAsync(
                 node, http.Request, () => SendAsync(node.Transfers.Download(transfer), ranges, http, memory), _ => Results.Empty));
-        MoveRoutes.Map(app, node, memory);
     }
 
     static async Task<TransferReply> BeginAsync(INodeService node, HttpRequest http, string? purpose, Task<TransferReply> beginning)

@@ -1,5 +1,6 @@
 using OvirtSpm.Api.Client;
 using OvirtSpm.Formats.Journal;
+using OvirtSpm.VolumeOps.Copies;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Api.Tasks;
@@ -13,6 +14,9 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
     static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
 
     readonly TaskBoard board = new(clock: clock) { OnEnded = onEnded };
+
+    /// <inheritdoc cref="RemoteTransfer.CreateMemory"/>
+    public Func<ISharedMemory?> CreateMemory { get; init; } = () => null;
 
     public TaskReply Begin(ITaskRequest request)
     {
@@ -63,6 +67,7 @@ sealed class NodeTasks(Func<IWorkingPool> leading, RequestIds ids, TimeProvider 
     async Task<object> ReceiveAsync(IWorkingPool pool, ArrivalRequest asked, string id, IProgress<double> progress, CancellationToken stop)
     {
         await using var source = await RemoteMoveSource.OpenAsync(asked.From, ids, clock, token: asked.Token);
+        source.CreateMemory = CreateMemory;
         return await (asked is ReplicaRequest
             ? pool.ReplicateVolumeAsync(source, asked.Volume, progress, stop)
             : pool.ReceiveVolumeAsync(source, asked.Volume, id, progress, stop));

@@ -33,7 +33,10 @@ sealed class NodeService : INodeService
         this.hooks = hooks ?? PoolHooks.None;
         (this.node, this.refused, this.metrics) = (node, refused, metrics);
         events = new NodeEvents(node.ControlArea, history, node.Clock);
-        tasks = new NodeTasks(Leading, ids, node.Clock, ended => History.Note(NodeEvents.Of(ended)));
+        tasks = new NodeTasks(Leading, ids, node.Clock, ended => History.Note(NodeEvents.Of(ended)))
+        {
+            CreateMemory = Linux.SharedMemory.TryCreate,
+        };
         transfers = new NodeTransfers(tasks, Leading, node.Clock);
         Hosts = new HostService(node);
         reading = node.Volumes.Reading

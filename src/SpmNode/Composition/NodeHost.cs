@@ -150,6 +150,7 @@ static class NodeHost
         {
             Gateway = gateway, OwnPath = DomainPath.Of(new Uri(url).AbsolutePath), Memory = AlignedBufferPool.Shared,
             Channels = new NodeChannels(domain.Service, domain.TransferDelegate, SharedMemory.TryOpen, ThisHost.BootClock),
+            OpenMemory = SharedMemory.TryOpen,
             Disks = disks, Guests = new WholeGuestService(domain.Service, self, () => HostDomains.Read().Nodes), Loops = domain.Loops,
         });
         if (gateway is not null && peers?.Auth is AuthorityKeeper authority)

@@ -18,18 +18,19 @@ static class ExtentCopy
     /// <param name="done">Receives the completed share, of which the verification is the second half.</param>
     /// <param name="isEmpty">The target already reads as zeros, so all-zero pieces are skipped and it stays sparse.</param>
     /// <param name="runs">The ranges to copy or to zero; null copies everything.</param>
+    /// <param name="buffers">If it is empty, the target's device provides them.</param>
     /// <exception cref="Refusal">The term ended or the verification failed. The target must not be used.</exception>
     public static async Task RunAsync(
         string name, ReadContent source, IReadOnlyList<VolumeSegment> target, Func<bool> mayContinue, Action<double> done,
-        CancellationToken stop, bool isEmpty = false, IReadOnlyList<DiskRun>? runs = null)
+        CancellationToken stop, bool isEmpty = false, IReadOnlyList<DiskRun>? runs = null, Memory<byte> buffers = default)
     {
         var table = new SegmentTable(target, 0, 0);
         runs = [.. (runs ?? [new(0, table.AllocatedBytes, Zero: false)]).Where(run => !(run.Zero && isEmpty))];
         var (doneBytes, allBytes) = (0L, 2 * runs.Sum(run => run.Length));
         var digests = new ConcurrentDictionary<long, UInt128>();
         var requests = new RequestLimit();
-        using var rented = table.Devices[0].RentBuffer(CopyPipeline.BufferBytes);
-        var buffers = rented?.Memory ?? default;
+        using var rented = buffers.IsEmpty ? table.Devices[0].RentBuffer(CopyPipeline.BufferBytes) : null;
+        buffers = rented?.Memory ?? buffers;
 
         await CopyPipeline.RunAsync(runs, CopyAsync, ReportAsync, stop, buffers);
         foreach (var device in table.Devices)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Formats.Foreign;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.VolumeOps.Images;
 
@@ -11,6 +12,7 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
     readonly DiskSession<ILeavingChain> session = new("a move to another domain", idleLimit, clock);
     readonly ConcurrentDictionary<Guid, Coverage> served = [];
     volatile bool isServed;
+    ISharedMemory? shared;
 
     /// <inheritdoc cref="DepartureRequest.Stays"/>
     public bool Stays { get; init; }
@@ -23,12 +25,34 @@ sealed class Departure(TimeSpan idleLimit, TimeProvider clock)
 
     public long SizeBytes => Chain?.Volumes.Sum(volume => volume.AllocatedBytes) ?? 0;
 
+    /// <summary>The target's buffers; empty unless its SPM is on this machine.</summary>
+    public Memory<byte> SharedMemory => shared?.Memory ?? default;
+
     /// <summary>Serves reads until the target confirms its copy. The caller may then remove the chain.</summary>
-    public Task RunAsync(ILeavingChain leaving, Func<bool> holds, CancellationToken stop)
+    public async Task RunAsync(ILeavingChain leaving, Func<bool> holds, CancellationToken stop)
     {
         Chain = leaving;
-        return session.RunAsync(leaving, holds, stop);
+        try
+        {
+            await session.RunAsync(leaving, holds, stop);
+        }
+        finally
+        {
+            Interlocked.Exchange(ref shared, null)?.Dispose();
+        }
     }
+
+    /// <summary>Accepts only the first memory, because reads into it may be in flight.</summary>
+    public Task<bool> TryShareAsync(Func<ISharedMemory?> open) => session.UseAsync(_ =>
+    {
+        var memory = open();
+        if (Interlocked.CompareExchange(ref shared, memory, null) is null)
+        {
+            return Task.FromResult(memory is not null);
+        }
+        memory?.Dispose();
+        return Task.FromResult(false);
+    });
 
     /// <summary>Confirms that the target has a complete copy. Idempotent, so that the target can retry after a lost reply.</summary>
     /// <exception cref="Refusal">The target has not read all of the data, so it cannot have a copy.</exception>

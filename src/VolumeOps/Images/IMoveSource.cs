@@ -39,6 +39,9 @@ interface ILeavingChain
     /// <summary>The template below the volumes, which stays in its domain.</summary>
     Guid? Template => Volumes[^1].Slot is { HasParent: true } slot ? slot.Parent : null;
 
+    /// <summary>The buffers for a <see cref="CopyPipeline"/>, if the source can read directly into them; otherwise empty.</summary>
+    Memory<byte> Buffers => default;
+
     /// <param name="offsetBytes">The sector-aligned offset from the start of the volume.</param>
     Task ReadAsync(Guid volume, long offsetBytes, Memory<byte> into);
 }

@@ -202,7 +202,7 @@ sealed class VolumeMove(IMoveSource source, MoveTarget target, MoveTarget? forTe
                     await ExtentCopy.RunAsync(
                         volume.Name, (offset, into) => from.ReadAsync(offset, into).AsTask(), to, target.Holds,
                         share => progress.Report((done + share * volume.AllocatedBytes) / all), ended, target.BeginsEmpty,
-                        await from.RunsAsync(to.Sum(segment => segment.LengthBytes)));
+                        await from.RunsAsync(to.Sum(segment => segment.LengthBytes)), leaving.Buffers);
                 }, stop);
                 done += volume.AllocatedBytes;
             }

@@ -17,7 +17,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     [
         "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
         "postChannelFinish", "deleteChannel", "postTransferDelegation", "postDefinitionClones", "postDefinitionSnapshots",
-        "postDefinitionSnapshotDeletion", "postDefinitionRevert",
+        "postDefinitionSnapshotDeletion", "postDefinitionRevert", "postTransferMemory", "postTransferVolumeContent",
     ];
 
     readonly CancellationTokenSource ended = new();

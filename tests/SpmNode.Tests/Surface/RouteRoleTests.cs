@@ -62,6 +62,8 @@ public sealed class RouteRoleTests
         Mover POST /v1/departures
         Mover GET /v1/transfers/{transfer}
         Mover GET /v1/transfers/{transfer}/volumes/{volume}/content
+        Mover POST /v1/transfers/{transfer}/volumes/{volume}/content
+        Mover POST /v1/transfers/{transfer}/memory
         Mover POST /v1/transfers/{transfer}/finish
         Mover DELETE /v1/tasks/{task}
         Operator POST /v1/volumes

@@ -44,7 +44,10 @@ sealed class LocalNode : INodeService
         hooked = new HookedPool(pool, this.hooks, pool);
         (this.store, this.pool, this.guests, this.refused, this.space, this.history, this.self, this.metrics) =
             (store, pool, guests, refused, space, history, self, metrics);
-        tasks = new NodeTasks(() => hooked, ids, clock, ended => history.Note(NodeEvents.Of(ended)));
+        tasks = new NodeTasks(() => hooked, ids, clock, ended => history.Note(NodeEvents.Of(ended)))
+        {
+            CreateMemory = Linux.SharedMemory.TryCreate,
+        };
         Transfers = new NodeTransfers(tasks, () => hooked, clock);
         Hosts = new OnlyHost(self.Name);
         Loops = new BackgroundLoops(clock, log) { IsExcused = () => last.HasFailed };
