@@ -17,12 +17,14 @@ sealed class LargePool : IAsyncDisposable
 
     public IReadOnlyList<Host> Hosts => hosts;
 
-    public async Task CreateAsync(int count)
+    /// <param name="messages">The value of each node's <c>--messages</c>.</param>
+    public async Task CreateAsync(int count, string messages)
     {
         switching = await SimulatedMachine.StartAsync("switch", folder);
         for (var id = 1; id <= count; id++)
         {
-            hosts.Add(new Host(id, await SimulatedMachine.StartAsync($"host{id}", folder), lun.Path, Path.Combine(folder, $"{id}")));
+            var machine = await SimulatedMachine.StartAsync($"host{id}", folder);
+            hosts.Add(new Host(id, machine, $"--domain {lun.Path} --messages {messages}", Path.Combine(folder, $"{id}")));
         }
         await SimulatedMachine.ConnectAsync(switching, [.. hosts.Select(host => (host.Machine, host.Address))]);
         foreach (var host in hosts)
@@ -102,8 +104,11 @@ sealed class LargePool : IAsyncDisposable
         (await switching!.TypeAsync($"bridge -batch - <<END\n{string.Concat(lines)}END")).Succeeded();
     }
 
-    public sealed class Host(int id, SimulatedMachine machine, string lun, string state)
+    public sealed class Host(int id, SimulatedMachine machine, string options, string state)
     {
+        /// <summary>The tests' copy of the program is precompiled too, but does not know it.</summary>
+        const string AsPackaged = "DOTNET_TieredCompilation=0";
+
         public int Id => id;
 
         public SimulatedMachine Machine => machine;
@@ -120,8 +125,8 @@ sealed class LargePool : IAsyncDisposable
         {
             var logged = machine.Log.Length;
             // Linux shares the processors among sessions, so a busy node cannot starve the others.
-            machine.Launch("echo $$ > /run/node.pid; "
-                + $"exec setsid spm node --domain {lun} --host-id {id} --state {state} --listen {Address}:7400");
+            machine.Launch($"echo $$ > /run/node.pid; export {AsPackaged}; "
+                + $"exec setsid spm node {options} --host-id {id} --state {state} --listen {Address}:7400");
             await NodeCluster.WaitAsync($"the node of host {id} has started", () =>
                 Task.FromResult(machine.Log[logged..].Contains("host id", StringComparison.Ordinal)));
         }

@@ -3,7 +3,7 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Machines;
 
-/// <summary>As large a pool as one machine carries. The nodes need two idle cores and 12 GiB of memory.</summary>
+/// <summary>The largest pools that one machine carries. The nodes need two idle cores and 20 GiB of memory.</summary>
 [Trait("suite", "cluster")]
 public sealed class LargePoolTests : IAsyncDisposable
 {
@@ -11,6 +11,7 @@ public sealed class LargePoolTests : IAsyncDisposable
 
     readonly LargePool pool = new();
     readonly List<GrowingWriter> writers = [];
+    bool usesAkka;
 
     public async ValueTask DisposeAsync()
     {
@@ -21,11 +22,14 @@ public sealed class LargePoolTests : IAsyncDisposable
         await pool.DisposeAsync();
     }
 
-    [Fact(Explicit = true)]
-    public async Task R32_100_nodes_lose_no_write_through_a_failover_a_split_a_blocked_port_and_restarts()
+    [Theory(Explicit = true)]
+    [InlineData(100, "akka")]
+    [InlineData(239, "http")]
+    public async Task R32_a_large_pool_loses_no_write_through_a_failover_a_split_and_restarts(int count, string messages)
     {
-        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= 12L << 30, "100 nodes need 12 GiB of memory");
-        await pool.CreateAsync(100);
+        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= count * (85L << 20), "each node needs 85 MiB of memory");
+        usesAkka = messages == "akka";
+        await pool.CreateAsync(count, messages);
         await BootAsync();
         await ReportIdleCostAsync();
 
@@ -39,12 +43,15 @@ public sealed class LargePoolTests : IAsyncDisposable
 
         spm = (await pool.SpmAsync(pool.Hosts[0]))!;
         var beyond = writers.Last(writer => writer.Host != spm);
-        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take(32)], beyond));
+        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take((count / 3) - 1)], beyond));
         await HealedAsync("the repair of a split");
 
         spm = (await pool.SpmAsync(pool.Hosts[0]))!;
-        await BlockPortAsync(writers.First(writer => writer.Host != spm));
-        await HealedAsync("the opening of the port");
+        if (usesAkka)
+        {
+            await BlockPortAsync(writers.First(writer => writer.Host != spm));
+            await HealedAsync("the opening of the port");
+        }
 
         await RestartAsync(writers.Where(writer => writer.Host != spm).Take(5));
         await HealedAsync("five restarts");
@@ -156,6 +163,11 @@ public sealed class LargePoolTests : IAsyncDisposable
         var spm = await pool.SpmAsync(pool.Hosts[0]);
         foreach (var writer in writers.Where(writer => writer.Host != spm))
         {
+            if (!usesAkka)
+            {
+                await LargePool.UntilAsync($"host {writer.Host.Id} gets space after {after}", writer.GrowAsync);
+                continue;
+            }
             await LargePool.UntilAsync($"host {writer.Host.Id} sends messages after {after}", () => GrowsOverAkkaAsync(writer));
             for (var extend = 0; extend < 3; extend++)
             {
