@@ -21,7 +21,8 @@ static class MoveRoutes
                 reply => reply.Transfer is null ? Results.Ok(reply) : Results.Created($"/v1/transfers/{reply.Transfer}", reply)));
         app.MapGet("/v1/transfers/{transfer}/volumes/{volume}/content", Role.Mover, (string transfer, Guid volume, HttpContext http) =>
             ApiServer.AtLeaderAsync(
-                node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http, settings.Memory), _ => Results.Empty));
+                node, http.Request, () => SendAsync(node.Transfers.Departure(transfer), volume, http, settings.Memory),
+                _ => Results.Empty));
         app.MapPost("/v1/transfers/{transfer}/memory", Role.Mover, "share memory for transfer {transfer}",
             (string transfer, ChannelRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(node, http, async () =>
                 new MemoryReply(await node.Transfers.Departure(transfer).TryShareAsync(() => settings.OpenMemory(request)))));
