@@ -45,8 +45,8 @@ static class SharedProblems
         {
             Title = isNamed ? $"{first.Title}, and {hosts.Count - 1} more hosts have the same problem" : first.Title,
             // An example that is about many hosts names some of them already.
-            Text = first.Hosts.Count >= KnownHost.Many ? $"{hosts.Count} hosts have one problem. For example, {first.Text}"
-                : $"{hosts.Count} hosts have one problem: {Words.Names(hosts)}. For example, {first.Text}",
+            Text = first.Hosts.Count >= KnownHost.Many ? $"{hosts.Count} hosts have the same problem. For example, {first.Text}"
+                : $"{hosts.Count} hosts have the same problem: {Words.Names(hosts)}. For example, {first.Text}",
             Warning = null,
             Hosts = hosts,
             Disks = [.. same.SelectMany(problem => problem.Disks).Distinct()],

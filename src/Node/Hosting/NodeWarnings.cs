@@ -117,6 +117,11 @@ static class NodeWarnings
         var hosts = node.Messages?.Reaches.Where(host => !host.Value).Select(host => host.Key).Order().ToList() ?? [];
         if (hosts.Count >= KnownHost.Many)
         {
+            // Health can drop only the warning about a single host when it knows the cause.
+            hosts.RemoveAll(host => RecordOf(host) is { } record && node.Volumes.Layers.IsFenced(record));
+        }
+        if (hosts.Count >= KnownHost.Many)
+        {
             var text = $"{KnownHost.Some(hosts, Label)} hold their host ids, but this host cannot reach them {Advice} their power, and "
                 + "the network between the hosts";
             return [new WarningReply(Care, text) { Code = ProblemCode.Unreachable }];
@@ -127,7 +132,9 @@ static class NodeWarnings
             Code = ProblemCode.Unreachable, HostId = host,
         });
 
-        string Label(int host) => KnownHost.Label(
-            host, node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation)?.Name : null);
+        string Label(int host) => KnownHost.Label(host, RecordOf(host)?.Name);
+
+        HostRecord? RecordOf(int host) =>
+            node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation) : null;
     }
 }

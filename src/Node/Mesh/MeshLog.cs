@@ -13,7 +13,11 @@ sealed class MeshLog : ReceiveActor, IRequiresMessageQueue<ILoggerMessageQueueSe
 {
     static readonly TimeSpan Again = TimeSpan.FromHours(1);
 
-    static readonly string[] ofConnections = ["Cluster Node", "No response from remote", "Association with remote system", "Disassociated", "Tried to associate"];
+    static readonly string[] ofConnections =
+    [
+        "Cluster Node", "No response from remote", "Association with remote system", "Disassociated", "Tried to associate",
+        "heartbeat interval is growing",
+    ];
 
     readonly Dictionary<string, long> loggedAt = [];
 
