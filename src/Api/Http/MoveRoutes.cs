@@ -27,8 +27,8 @@ static class MoveRoutes
             (string transfer, ChannelRequest request, HttpRequest http) => ApiServer.AtLeaderAsync(node, http, async () =>
                 new MemoryReply(await node.Transfers.Departure(transfer).TryShareAsync(() => settings.OpenMemory(request)))));
         app.MapPost("/v1/transfers/{transfer}/volumes/{volume}/content", Role.Mover, "read volume {volume} of transfer {transfer}",
-            (string transfer, Guid volume, string ranges, int offset, HttpRequest http) =>
-                ApiServer.AtLeaderAsync(node, http, () => FillAsync(node.Transfers.Departure(transfer), volume, ranges, offset)));
+            (string transfer, Guid volume, string? ranges, int? offset, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => FillAsync(node.Transfers.Departure(transfer), volume, ranges ?? "", offset ?? 0)));
     }
 
     /// <summary>On the SPM: confines a mover to its own departure, on every route that is more than a viewer may use.</summary>

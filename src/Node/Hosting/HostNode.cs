@@ -88,6 +88,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
     /// <summary>R62: whether the node was stopped for a restart. Ask only after the stop.</summary>
     public Func<bool> IsRestarting { get; init; } = () => false;
 
+    /// <summary>A real node gives the renewals of its host id a thread of their own.</summary>
+    public Func<Func<Task<LeaseLost>>, Task<LeaseLost>> RunRenewals { get; init; } = renew => renew();
+
     public VersionGate Gate => field ??= new VersionGate(membership, HasMainRisen, clock, log);
 
     /// <summary>Checks that other hosts can use this node's address; null if it has none.</summary>
@@ -193,7 +196,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         var first = true;
         log.Info($"acquiring host id {membership.Identity.HostId}: {membership.ControlArea.Timing.JoinFree.TotalSeconds:0} s; "
             + $"up to {membership.ControlArea.Timing.JoinHeld.TotalSeconds:0} s if another node did not release it");
-        var moves = new MoveWatch(membership, volumes, clock, () => leader.Role?.Term is not null);
+        var moves = new MoveWatch(membership, volumes, clock, () => leader.Role?.Term is not null, RunRenewals);
         while (!stop.IsCancellationRequested)
         {
             await moves.RefuseMovedAsync();

@@ -1,5 +1,3 @@
-using OvirtSpm.Linux;
-
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>R23: stops a node's renewals when the special volumes are moved, as by pvmove, or reverted (R57).</summary>
@@ -8,7 +6,10 @@ namespace OvirtSpm.Node.Hosting;
 /// overwrite guest data. The node would also miss the writes of other hosts, such as the clearing of its map entries. It must therefore
 /// exit, and finds the new locations after a restart.
 /// </remarks>
-sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider clock, Func<bool> isLeading)
+/// <param name="runRenewals">See <see cref="HostNode.RunRenewals"/>.</param>
+sealed class MoveWatch(
+    Membership membership, IHostedPool volumes, TimeProvider clock, Func<bool> isLeading,
+    Func<Func<Task<LeaseLost>>, Task<LeaseLost>> runRenewals)
 {
     readonly RevertAlarm revert = membership.ControlArea.Revert;
     string? moved;
@@ -29,8 +30,7 @@ sealed class MoveWatch(Membership membership, IHostedPool volumes, TimeProvider 
     public async Task<LeaseLost> RenewAsync(LeaseKeeper keeper, CancellationTokenSource renewing)
     {
         var stop = renewing.Token;
-        // The simulation has a clock of its own, and only one thread.
-        var ended = clock is BootTimeProvider ? RenewalThread.RunAsync(() => keeper.RunAsync(stop)) : keeper.RunAsync(stop);
+        var ended = runRenewals(() => keeper.RunAsync(stop));
         while (true)
         {
             // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.

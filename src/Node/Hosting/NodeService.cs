@@ -3,6 +3,7 @@ using OvirtSpm.Api.Tasks;
 using OvirtSpm.Guests;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.VolumeOps;
+using OvirtSpm.VolumeOps.Copies;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Node.Hosting;
@@ -26,16 +27,17 @@ sealed class NodeService : INodeService
     /// <param name="history">The queue for the event log; null if the node records no events.</param>
     /// <param name="hooks">The hooks to run around changes; null for none.</param>
     /// <param name="guestOperations">Creates the guest services, which send their own requests through this instance.</param>
+    /// <param name="createMemory">See <see cref="NodeTasks.CreateMemory"/>.</param>
     public NodeService(
         HostNode node, GrowthRefusals? refused, Func<string> metrics, RequestIds ids, HistoryQueue? history = null, PoolHooks? hooks = null,
-        Func<INodeService, GuestOperations>? guestOperations = null)
+        Func<INodeService, GuestOperations>? guestOperations = null, Func<ISharedMemory?>? createMemory = null)
     {
         this.hooks = hooks ?? PoolHooks.None;
         (this.node, this.refused, this.metrics) = (node, refused, metrics);
         events = new NodeEvents(node.ControlArea, history, node.Clock);
         tasks = new NodeTasks(Leading, ids, node.Clock, ended => History.Note(NodeEvents.Of(ended)))
         {
-            CreateMemory = Linux.SharedMemory.TryCreate,
+            CreateMemory = createMemory ?? (() => null),
         };
         transfers = new NodeTransfers(tasks, Leading, node.Clock);
         Hosts = new HostService(node);

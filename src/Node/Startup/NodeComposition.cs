@@ -65,14 +65,14 @@ static class NodeComposition
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
             RevertRecord = new RevertRecord(controlArea.Uuid, [options.State, sockets], log),
-            HasMainRisen = () => HasMainRisenAsync(options), IsRestarting = options.IsRestarting,
+            HasMainRisen = () => HasMainRisenAsync(options), IsRestarting = options.IsRestarting, RunRenewals = RenewalThread.RunAsync,
         };
         metrics.Readings = page.OncePerScrape(() => Read(node));
         page.Volumes = () => node.Pool?.SampleVolumes() ?? [];
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var service = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history, hooks,
-            self => CreateGuestOperations(common, node, self, hooks))
+            self => CreateGuestOperations(common, node, self, hooks), SharedMemory.TryCreate)
         {
             Backups = new BackupAges(options.State, controlArea.Uuid, metrics.Meter, ThisHost.BootClock),
             TransferDelegate = new TransferDelegate(

@@ -86,7 +86,8 @@ public sealed class EveryRouteTests : IAsyncLifetime
         {
             foreach (var id in new[] { upload, departure })
             {
-                var body = operation.Body is null ? null : JsonSerializer.Serialize(new DepartureRequest("disk", TestDomain.Uuid, id));
+                var body = operation.Path == "/v1/departures"
+                    ? JsonSerializer.Serialize(new DepartureRequest("disk", TestDomain.Uuid, id)) : operation.Body?.Example.ToJsonString();
                 var (status, text, _) = await CallAsync(operation, Role.Mover, body, id);
                 Expect(status == HttpStatusCode.Forbidden, operation, text);
             }
