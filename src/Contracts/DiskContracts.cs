@@ -68,7 +68,10 @@ public sealed record CreateDiskRequest(string Name, long SizeBytes = 0, string F
 public sealed record CloneDiskRequest(string Name, string? Snapshot = null) : DiskRequest;
 
 /// <param name="SizeBytes">The new virtual size, which cannot be less than the present one.</param>
-public sealed record ResizeDiskRequest(long SizeBytes) : DiskRequest;
+/// <param name="FromBytes">
+/// The size that an increment was added to. If QEMU has grown the disk and the pool has not noticed yet, the increment is added to that.
+/// </param>
+public sealed record ResizeDiskRequest(long SizeBytes, long? FromBytes = null) : DiskRequest;
 
 /// <param name="Quiesce">Freeze a running guest's file systems through its agent: <c>off</c>, <c>try</c> or <c>must</c>.</param>
 /// <param name="With">Additional disks. Either all disks get the snapshot, or none does.</param>

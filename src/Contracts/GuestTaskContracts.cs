@@ -45,7 +45,8 @@ public abstract record GuestWork
         internal bool IsResumed { get; init; }
     }
 
-    public sealed record Resize(long VirtualSizeBytes, int? ExpectedGeneration = null) : GuestWork;
+    /// <param name="FromBytes">See <see cref="ResizeDiskRequest.FromBytes"/>.</param>
+    public sealed record Resize(long VirtualSizeBytes, int? ExpectedGeneration = null, long? FromBytes = null) : GuestWork;
 
     /// <summary>Exports a point-in-time view of the disks over NBD until the task is finished or cancelled.</summary>
     /// <param name="IdleSeconds">The backup is aborted if no client queries the task for this long.</param>

@@ -47,6 +47,17 @@ public sealed class DirtyLayerTests : IDisposable
         Assert.Equal(2L << 30, qemu.HeaderSizeBytes);
     }
 
+    [Fact]
+    public void An_increment_is_added_to_a_size_that_the_node_has_not_polled_yet()
+    {
+        var recorded = qemu.Images.SizeBytes;
+        qemu.Images.SizeBytes += 512 << 20;
+
+        Run(new GuestWork.Resize(recorded + (1L << 30), FromBytes: recorded));
+
+        Assert.Equal(recorded + (1536L << 20), qemu.HeaderSizeBytes);
+    }
+
     void Run(GuestWork work)
     {
         world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(work with { Disks = ["db"] })));

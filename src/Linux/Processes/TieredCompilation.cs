@@ -4,7 +4,7 @@ namespace OvirtSpm.Linux.Processes;
 
 /// <summary>Switches the runtime's tiered compilation off for a precompiled program that runs for months.</summary>
 /// <remarks>
-/// Tiered compilation counts the calls of every precompiled method in stubs, which took a third of an idle node's CPU time. A short command
+/// Tiered compilation counts the calls of every precompiled method in stubs, which took up to a fifth of an idle node's CPU time. A short command
 /// starts faster with it, and the runtime reads the setting only at its start, so the process must replace itself.
 /// </remarks>
 static partial class TieredCompilation

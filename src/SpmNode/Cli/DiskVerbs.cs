@@ -110,9 +110,9 @@ static class DiskVerbs
             var typed = parsed.GetValue(disk)!;
             var change = Sizes.ParseChange(size(parsed) ?? throw Refusal.Invalid("specify a size, as in "
                 + $"'spm disk resize {Shell.Word(typed)} +10G'."));
-            var present = change.IsIncrement ? (await call.FindAsync(typed)).VirtualSizeBytes : 0;
+            long? present = change.IsIncrement ? (await call.FindAsync(typed)).VirtualSizeBytes : null;
             await CommandContext.CheckGuestsAsync(call.Target.Url, typed);
-            await call.ChangeAsync("resizing", new ResizeDiskRequest(change.From(present)) { Disk = typed },
+            await call.ChangeAsync("resizing", new ResizeDiskRequest(change.From(present ?? 0), present) { Disk = typed },
                 top => $"disk '{typed}' has {SizeText.Format(top.VirtualSizeBytes)}");
         }).In(DomainScope.Of(disk));
     }

@@ -107,8 +107,8 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         }
         if (top.Format != "raw" || await IsLocalAsync())
         {
-            return await ChooseAsync(
-                top.Volume, asked.Request!, new GuestWork.Resize(asked.SizeBytes), () => new VolumeChange.Resize(asked.SizeBytes));
+            var live = new GuestWork.Resize(asked.SizeBytes, FromBytes: asked.FromBytes);
+            return await ChooseAsync(top.Volume, asked.Request!, live, () => new VolumeChange.Resize(asked.SizeBytes));
         }
         if (DiskSummary.HostsOf((await DeadUsers.RemoveAsync(pool, [top]))[0]) is [var host, ..])
         {

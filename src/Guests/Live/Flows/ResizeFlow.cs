@@ -16,15 +16,21 @@ sealed class ResizeFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             throw Refusal.Conflict($"volume {top.Name} is raw: 'spm volume extend' enlarges its disk while no guest is using it. "
                 + "After 'spm snapshot create' the disk is thin and can be resized at any time.");
         }
-        ImageResize.Check(ImageWork.Expect(top, resize.ExpectedGeneration), resize.VirtualSizeBytes);
-        if (resize.VirtualSizeBytes > Math.Max(DomainLimits.DefaultDiskLimitBytes, disks[0].Image.SizeBytes)
+        var sizeBytes = resize.VirtualSizeBytes;
+        if (resize.FromBytes == top.Slot.CapacityBytes)
+        {
+            // An idle guest is polled rarely, so the slot may still lack a resize by another program.
+            sizeBytes += Math.Max(0, disks[0].Image.SizeBytes - top.Slot.CapacityBytes);
+        }
+        ImageResize.Check(ImageWork.Expect(top, resize.ExpectedGeneration), sizeBytes);
+        if (sizeBytes > Math.Max(DomainLimits.DefaultDiskLimitBytes, disks[0].Image.SizeBytes)
             && disks[0].Image.Path.EndsWith(".sock", StringComparison.Ordinal))
         {
             // QEMU learned the size of the export when it connected, possibly before the domain's limit was raised.
             throw Refusal.Invalid($"volume {top.Name} is served over NBD and cannot be resized beyond "
                 + $"{SizeText.Format(DomainLimits.DefaultDiskLimitBytes)} while its guest runs. Stop the guest first.");
         }
-        await Host.AskSpmAsync(Work, new LiveStep.Enlarge(top.Uuid, Math.Max(resize.VirtualSizeBytes, disks[0].Image.SizeBytes)));
+        await Host.AskSpmAsync(Work, new LiveStep.Enlarge(top.Uuid, Math.Max(sizeBytes, disks[0].Image.SizeBytes)));
     }
 
     public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
