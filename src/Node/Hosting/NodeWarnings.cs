@@ -113,26 +113,10 @@ static class NodeWarnings
 
     static List<WarningReply> Unreached(HostNode node)
     {
-        const string Advice = "over the network: check";
-        var hosts = node.Messages?.Reaches.Where(host => !host.Value).Select(host => host.Key).Order().ToList() ?? [];
-        if (hosts.Count >= KnownHost.Many)
-        {
-            // Health can drop only the warning about a single host when it knows the cause.
-            hosts.RemoveAll(host => RecordOf(host) is { } record && node.Volumes.Layers.IsFenced(record));
-        }
-        if (hosts.Count >= KnownHost.Many)
-        {
-            var text = $"{KnownHost.Some(hosts, Label)} hold their host ids, but this host cannot reach them {Advice} their power, and "
-                + "the network between the hosts";
-            return [new WarningReply(Care, text) { Code = ProblemCode.Unreachable }];
-        }
-        return hosts.ConvertAll(host => new WarningReply(
-            Care, $"{Label(host)} holds its host id, but this host cannot reach it {Advice} its power, and the network between the two")
-        {
-            Code = ProblemCode.Unreachable, HostId = host,
-        });
-
-        string Label(int host) => KnownHost.Label(host, RecordOf(host)?.Name);
+        var hosts = node.Messages?.Reaches.Where(host => !host.Value).Select(host => host.Key) ?? [];
+        return UnreachedHosts.Warnings(
+            hosts, host => KnownHost.Label(host, RecordOf(host)?.Name),
+            host => RecordOf(host) is { } record && node.Volumes.Layers.IsFenced(record));
 
         HostRecord? RecordOf(int host) =>
             node.Membership.Keeper?.Hosts.Find(host) is { } view ? node.Membership.RecordOf(host, view.Generation) : null;
