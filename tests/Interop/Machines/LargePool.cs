@@ -17,14 +17,13 @@ sealed class LargePool : IAsyncDisposable
 
     public IReadOnlyList<Host> Hosts => hosts;
 
-    /// <param name="messages">The value of each node's <c>--messages</c>.</param>
-    public async Task CreateAsync(int count, string messages)
+    public async Task CreateAsync(int count)
     {
         switching = await SimulatedMachine.StartAsync("switch", folder);
         for (var id = 1; id <= count; id++)
         {
             var machine = await SimulatedMachine.StartAsync($"host{id}", folder);
-            hosts.Add(new Host(id, machine, $"--domain {lun.Path} --messages {messages}", Path.Combine(folder, $"{id}")));
+            hosts.Add(new Host(id, machine, $"--domain {lun.Path}", Path.Combine(folder, $"{id}")));
         }
         await SimulatedMachine.ConnectAsync(switching, [.. hosts.Select(host => (host.Machine, host.Address))]);
         foreach (var host in hosts)
@@ -65,11 +64,11 @@ sealed class LargePool : IAsyncDisposable
         NodeCluster.Report($"healthy {started.Elapsed.TotalSeconds:0} s after {after}");
     }
 
-    /// <summary>The machines have no watchdog, which is a warning of its own.</summary>
+    /// <summary>Two warnings are expected: the machines have no watchdog, and at the writers' rate the pool would be full soon.</summary>
     public async Task<List<ProblemReply>> ProblemsAsync() =>
     [
         .. (await hosts[0].Client.HealthAsync()).Problems
-            .Where(problem => problem.Severity != Severity.Note && problem.Code != ProblemCode.Watchdog),
+            .Where(problem => problem.Severity != Severity.Note && problem.Code is not (ProblemCode.Watchdog or ProblemCode.Space)),
     ];
 
     /// <summary>Polls once a second, because the nodes need the processors.</summary>

@@ -3,15 +3,15 @@ using OvirtSpm.Interop.Nodes;
 
 namespace OvirtSpm.Interop.Machines;
 
-/// <summary>The largest pools that one machine carries. The nodes need two idle cores and 20 GiB of memory.</summary>
+/// <summary>A pool with every host id in use. Its nodes need two idle cores and 20 GiB of memory.</summary>
 [Trait("suite", "cluster")]
 public sealed class LargePoolTests : IAsyncDisposable
 {
+    const int Count = 239;
     const string OverHttp = "spm_messages_total{way=\"http\"}", OverAkka = "spm_messages_total{way=\"akka\"}";
 
     readonly LargePool pool = new();
     readonly List<GrowingWriter> writers = [];
-    bool usesAkka;
 
     public async ValueTask DisposeAsync()
     {
@@ -22,14 +22,11 @@ public sealed class LargePoolTests : IAsyncDisposable
         await pool.DisposeAsync();
     }
 
-    [Theory(Explicit = true)]
-    [InlineData(100, "akka")]
-    [InlineData(239, "http")]
-    public async Task R32_a_large_pool_loses_no_write_through_a_failover_a_split_and_restarts(int count, string messages)
+    [Fact(Explicit = true)]
+    public async Task R32_a_large_pool_loses_no_write_through_a_failover_a_split_and_restarts()
     {
-        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= count * (85L << 20), "each node needs 85 MiB of memory");
-        usesAkka = messages == "akka";
-        await pool.CreateAsync(count, messages);
+        Assert.SkipUnless(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >= Count * (85L << 20), "each node needs 85 MiB of memory");
+        await pool.CreateAsync(Count);
         await BootAsync();
         await ReportIdleCostAsync();
 
@@ -43,15 +40,12 @@ public sealed class LargePoolTests : IAsyncDisposable
 
         spm = (await pool.SpmAsync(pool.Hosts[0]))!;
         var beyond = writers.Last(writer => writer.Host != spm);
-        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take((count / 3) - 1)], beyond));
+        await WhileWritingAsync([beyond], () => SplitAsync([spm, .. pool.Hosts.Where(host => host != spm).Take((Count / 3) - 1)], beyond));
         await HealedAsync("the repair of a split");
 
         spm = (await pool.SpmAsync(pool.Hosts[0]))!;
-        if (usesAkka)
-        {
-            await BlockPortAsync(writers.First(writer => writer.Host != spm));
-            await HealedAsync("the opening of the port");
-        }
+        await BlockPortAsync(writers.First(writer => writer.Host != spm));
+        await HealedAsync("the opening of the port");
 
         await RestartAsync(writers.Where(writer => writer.Host != spm).Take(5));
         await HealedAsync("five restarts");
@@ -163,11 +157,6 @@ public sealed class LargePoolTests : IAsyncDisposable
         var spm = await pool.SpmAsync(pool.Hosts[0]);
         foreach (var writer in writers.Where(writer => writer.Host != spm))
         {
-            if (!usesAkka)
-            {
-                await LargePool.UntilAsync($"host {writer.Host.Id} gets space after {after}", writer.GrowAsync);
-                continue;
-            }
             await LargePool.UntilAsync($"host {writer.Host.Id} sends messages after {after}", () => GrowsOverAkkaAsync(writer));
             for (var extend = 0; extend < 3; extend++)
             {
