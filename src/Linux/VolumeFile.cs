@@ -13,16 +13,17 @@ internal sealed unsafe class VolumeFile : IOpenFile
     readonly DirectBlockDevice device;
     bool isLocked;
 
-    VolumeFile(DeviceHandle handle, DirectBlockDevice device)
+    VolumeFile(DeviceHandle handle, DirectBlockDevice device, bool isSerial)
     {
         (this.handle, this.device) = (handle, device);
-        Data = device.OpenLane("volume", Threads);
+        Data = device.OpenLane("volume", isSerial ? 1 : Threads);
     }
 
     public IDataDevice Data { get; }
 
     /// <exception cref="IOException">The path is not a regular file, or cannot be opened.</exception>
-    public static VolumeFile Open(string path, bool readOnly, int sectorSize, long mostBytes, Func<bool>? areWritesStopped = null)
+    public static VolumeFile Open(
+        string path, bool readOnly, int sectorSize, long mostBytes, Func<bool>? areWritesStopped = null, bool isSerial = false)
     {
         DeviceHandle? handle = null;
         try
@@ -43,7 +44,7 @@ internal sealed unsafe class VolumeFile : IOpenFile
                 handle, path, new DeviceGeometry(false, sectorSize, bytes, ZeroIsFast: true) { Grows = true }, readOnly)
             {
                 AreWritesStopped = areWritesStopped ?? (() => false),
-            });
+            }, isSerial);
         }
         catch (DeviceRefusedException refused)
         {

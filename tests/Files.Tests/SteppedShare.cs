@@ -71,7 +71,7 @@ sealed class SteppedShare(IShare inner, Func<int, string, Func<Task>, Task> at) 
     /// <summary>Copies within the file system are steps too. One that is not run counts as refused.</summary>
     public bool OffloadsCopies { get; init; }
 
-    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes, bool isSerial = false) =>
         new SteppedFile(this, path, inner.OpenFile(path, readOnly, sectorSize, maxBytes));
 
     public void StopWrites() => inner.StopWrites();

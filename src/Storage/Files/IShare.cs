@@ -92,7 +92,8 @@ interface IShare : IDisposable
     /// <param name="maxBytes">
     /// The limit for writes; 0 for the file's current length. The range from the end of the file to the limit reads as zeros.
     /// </param>
-    IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes);
+    /// <param name="isSerial">The caller has one request in flight at a time, so the file needs only one thread.</param>
+    IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes, bool isSerial = false);
 
     /// <summary>R57: every later change fails with an <see cref="IOException"/>, also through the files that are open.</summary>
     void StopWrites();

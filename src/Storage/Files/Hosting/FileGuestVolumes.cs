@@ -26,8 +26,8 @@ sealed class FileGuestVolumes(FileDomain domain) : IGuestVolumes
         return await change(TableOf(file));
     }
 
-    IOpenFile Open(VolumeInfo volume, bool readOnly) =>
-        domain.Share.OpenFile($"images/{volume.Slot!.Image}/{volume.Name}", readOnly, domain.SectorSize, GuestLabel.SizeBytes);
+    IOpenFile Open(VolumeInfo volume, bool readOnly) => domain.Share.OpenFile(
+        $"images/{volume.Slot!.Image}/{volume.Name}", readOnly, domain.SectorSize, GuestLabel.SizeBytes, isSerial: true);
 
     static SegmentTable TableOf(IOpenFile file) => new([new VolumeSegment(file.Data, 0, GuestLabel.SizeBytes)], 0, 0);
 }

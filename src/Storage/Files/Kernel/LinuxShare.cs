@@ -63,7 +63,15 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return StatusOf(At(path)) is { } status ? Describe(System.IO.Path.GetFileName(path), status) : null;
     });
 
-    public Task<byte[]?> ReadAsync(string path) => QueryAsync(() => ReadText(path));
+    public Task<byte[]?> ReadAsync(string path) => QueryAsync(() =>
+    {
+        if (StatusOf(At(path)) is { } status && (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
+        {
+            // A symbolic link may lead out of the domain, and opening a FIFO blocks.
+            throw new IOException($"{At(path)} is not a regular file.");
+        }
+        return ReadRegularFile(path);
+    });
 
     public Task WriteAsync(string path, ReadOnlyMemory<byte> bytes) => ChangeAsync(path, $"{At(path)} cannot be written", () =>
     {
@@ -264,8 +272,8 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         return new ControlDevice(device);
     }
 
-    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes) =>
-        VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes, () => areWritesStopped);
+    public IOpenFile OpenFile(string path, bool readOnly, int sectorSize, long maxBytes, bool isSerial = false) =>
+        VolumeFile.Open(At(path), readOnly, sectorSize, maxBytes, () => areWritesStopped, isSerial);
 
     public void StopWrites() => areWritesStopped = true;
 
@@ -308,7 +316,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
         try
         {
-            return ReadText(path) is { } text ? entry with { Text = text } : null;
+            return ReadRegularFile(path) is { } text ? entry with { Text = text } : null;
         }
         catch (IOException)
         {
@@ -317,15 +325,10 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
         }
     }
 
-    byte[]? ReadText(string path)
+    byte[]? ReadRegularFile(string path)
     {
         try
         {
-            if (StatusOf(At(path)) is { } status && (status.Mode & Libc.S_IFMT) != Libc.S_IFREG)
-            {
-                // A symbolic link may lead out of the domain, and opening a FIFO blocks.
-                throw new IOException($"{At(path)} is not a regular file.");
-            }
             using var file = ImageFile.OpenUnlocked(At(path));
             var bytes = new byte[Math.Min(RandomAccess.GetLength(file), IShare.LongestText)];
             var done = 0;
