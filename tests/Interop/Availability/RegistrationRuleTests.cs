@@ -43,9 +43,10 @@ public sealed class RegistrationRuleTests
         await a.DoAsync("spm disk move vm-disk --to-domain next");
 
         // The run's disk is in another domain than the record.
-        await b.DoAsync("""
-            spm volume create other --size 8M --domain main; virsh define /var/lib/spm/guests/vm.xml; spm guest start vm || true
-            spm guest detach vm vm-disk; spm guest attach vm other
+        await b.RefusedAsync("spm guest detach vm vm-disk", "has not released vda", "removed from its definition");
+        await a.DoAsync("""
+            spm volume create other --size 8M --domain main; spm volume activate other --print libvirt >$RACK/other.xml
+            spm volume deactivate other; virsh attach-device vm $RACK/other.xml --config; spm guest register vm
             """);
         await b.RefusedAsync("spm guest start vm", "may still run on 'hosta'");
         await b.RefusedAsync("spm guest unregister vm", "Run the command there");
