@@ -13,7 +13,7 @@ public sealed unsafe class AlignedBuffer : MemoryManager<byte>
 {
     public const int Alignment = 4096;
 
-    const int HugePageBytes = 2 << 20;
+    internal const int HugePageBytes = 2 << 20;
 
     readonly AlignedBufferPool? pool;
     readonly bool isMapping;

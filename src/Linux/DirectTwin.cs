@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using OvirtSpm.VolumeOps.Copies;
 
 namespace OvirtSpm.Linux;
 
@@ -7,8 +8,11 @@ namespace OvirtSpm.Linux;
 /// <param name="access">The access mode of open(2).</param>
 sealed class DirectTwin(SafeFileHandle file, int access) : IDisposable
 {
-    /// <summary>A smaller request is faster through the cache. A larger one would delay guests on the same storage.</summary>
-    public const int RequestBytes = 1 << 20;
+    /// <summary>A copy has one such request in flight. A larger one would delay guests on the same storage.</summary>
+    public const int RequestBytes = RequestLimit.BudgetBytes;
+
+    /// <summary>A smaller request is faster through the cache.</summary>
+    const int LeastBytes = 1 << 20;
 
     readonly Lazy<SafeFileHandle?> direct = new(() =>
     {
@@ -21,7 +25,7 @@ sealed class DirectTwin(SafeFileHandle file, int access) : IDisposable
     {
         var isAligned = MemoryMarshal.TryGetMemoryManager(buffer, out AlignedBuffer? _, out var start, out var length)
             && (offsetBytes | (long)start | (long)length) % AlignedBuffer.Alignment == 0;
-        return isAligned && buffer.Length >= RequestBytes ? direct.Value : null;
+        return isAligned && buffer.Length >= LeastBytes ? direct.Value : null;
     }
 
     public void Dispose()

@@ -15,7 +15,9 @@ sealed unsafe partial class SharedMemory : ISharedMemory
 {
     const int Bytes = CopyPipeline.LargeBufferBytes, SecretDigits = 32;
     const uint MFD_CLOEXEC = 1, MFD_ALLOW_SEALING = 2;
-    const int F_ADD_SEALS = 1033, F_GET_SEALS = 1034, F_SEAL_SHRINK = 2, PROT_READ_WRITE = 3, MAP_SHARED = 1;
+    const int F_ADD_SEALS = 1033, F_GET_SEALS = 1034, F_SEAL_SHRINK = 2;
+    const int PROT_NONE = 0, PROT_READ_WRITE = 3, MAP_SHARED = 1, MAP_PRIVATE = 2, MAP_FIXED = 0x10, MAP_ANONYMOUS = 0x20;
+    const int MADV_COLLAPSE = 25;
     const long TMPFS_MAGIC = 0x01021994;
 
     readonly SafeFileHandle file;
@@ -45,7 +47,9 @@ sealed unsafe partial class SharedMemory : ISharedMemory
         // A failure of either call shows in the checks before the memory is mapped.
         _ = Libc.ftruncate(descriptor, Bytes);
         _ = Libc.fcntl(descriptor, F_ADD_SEALS, F_SEAL_SHRINK);
-        return TryMap(descriptor, new ChannelRequest(Environment.ProcessId, descriptor, secret));
+        var memory = TryMap(descriptor, new ChannelRequest(Environment.ProcessId, descriptor, secret));
+        memory?.AskForHugePages();
+        return memory;
     }
 
     /// <returns>Null unless the address names such a memory of a process that this one can see.</returns>
@@ -78,15 +82,50 @@ sealed unsafe partial class SharedMemory : ISharedMemory
     {
         var file = new SafeFileHandle(descriptor, ownsHandle: true);
         var isSealed = Libc.fcntl(descriptor, F_GET_SEALS, 0) is >= 0 and var seals && (seals & F_SEAL_SHRINK) != 0;
-        // A memfd of huge pages can raise SIGBUS even if it is sealed.
+        // A memfd of hugetlbfs can raise SIGBUS even if it is sealed.
         var isSafe = isSealed && FileSystemType.Of(descriptor) == TMPFS_MAGIC && RandomAccess.GetLength(file) == Bytes;
-        var start = isSafe ? Libc.mmap(null, Bytes, PROT_READ_WRITE, MAP_SHARED, descriptor, 0) : -1;
+        var start = isSafe ? MapAligned(descriptor) : -1;
         if (start == -1)
         {
             file.Dispose();
             return null;
         }
         return new SharedMemory(file, (byte*)start, address);
+    }
+
+    /// <summary>Maps the memory at a multiple of a huge page's size, without which the kernel uses small pages.</summary>
+    /// <returns>The address, or -1.</returns>
+    static nint MapAligned(int descriptor)
+    {
+        const int Slack = AlignedBuffer.HugePageBytes;
+        var reserved = Libc.mmap(null, Bytes + Slack, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        if (reserved == -1)
+        {
+            return -1;
+        }
+        var before = Slack - reserved % Slack;
+        var start = Libc.mmap((byte*)reserved + before, Bytes, PROT_READ_WRITE, MAP_SHARED | MAP_FIXED, descriptor, 0);
+        if (start == -1)
+        {
+            _ = Libc.munmap((byte*)reserved, Bytes + Slack);
+            return -1;
+        }
+        _ = Libc.munmap((byte*)reserved, (nuint)before);
+        _ = Libc.munmap((byte*)start + Bytes, (nuint)(Slack - before));
+        return start;
+    }
+
+    /// <summary>With small pages, direct I/O pins each of them, and a request of 1 MiB has more segments than many devices take.</summary>
+    void AskForHugePages()
+    {
+        // The kernel leaves out a range that has no page yet.
+        var bytes = buffer.GetSpan();
+        for (var at = 0; at < Bytes; at += AlignedBuffer.HugePageBytes)
+        {
+            bytes[at] = 0;
+        }
+        // Only a hint: it needs Linux 6.1 and free huge pages. MADV_HUGEPAGE is by default ignored for shared memory.
+        _ = Libc.madvise((void*)buffer.Address, Bytes, MADV_COLLAPSE);
     }
 
     static string PathOf(ChannelRequest address) => $"/proc/{address.Process}/fd/{address.Descriptor}";

@@ -3,7 +3,9 @@ namespace OvirtSpm.VolumeOps.Copies;
 /// <summary>Limits what a copy has in flight on a device, because a guest's request waits behind all of it.</summary>
 sealed class RequestLimit
 {
-    const int BudgetBytes = 2 << 20, LongestBytes = BudgetBytes / 2;
+    public const int BudgetBytes = 2 << 20;
+
+    const int LongestBytes = BudgetBytes / 2;
 
     /// <summary>Six small requests use up the budget, which leaves some of a lane's threads to the guests.</summary>
     const int LeastCostBytes = BudgetBytes / 6;
