@@ -99,10 +99,7 @@ sealed class MemberDirectory(
 
     IEnumerable<MemberRecord> AllAt(string host, int port) => known.Select(copies => copies.Newest).OfType<MemberRecord>().Where(record =>
         !record.IsClosed && membership.RecordOf(record.Host, record.Generation) is { Url.Length: > 0 } there
-        && HasEndpoint(there.Url, host, port) && IsUsableFromHere(record, there.Url));
-
-    static bool HasEndpoint(string url, string host, int port) => Uri.TryCreate(url, UriKind.Absolute, out var uri)
-        && uri.Port == port && uri.IdnHost.Equals(host, StringComparison.OrdinalIgnoreCase);
+        && OpenConnections.EndOf(there.Url) == (host.ToLowerInvariant(), port) && IsUsableFromHere(record, there.Url));
 
     bool IsUsableFromHere(MemberRecord member, string url) =>
         member.MachineId == membership.Identity.MachineId || !NodeAddress.IsForOwnHostOnly(url);
