@@ -148,7 +148,13 @@ sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
         _ => "its node is not responding.",
     };
 
-    string DescribeLoss(Refusal lost) => owner == TaskOwner.Spm
-        ? $"the SPM that ran the task stopped before making any change. It is safe to retry. {lost.Message}"
-        : $"{lost.Message} 'spm volume list' shows the outcome.";
+    string DescribeLoss(Refusal lost)
+    {
+        if (owner != TaskOwner.Spm)
+        {
+            return $"{lost.Message} 'spm volume list' shows the outcome.";
+        }
+        var stopped = $"the SPM that ran task {Reply.Task} stopped before making any change. It is safe to retry";
+        return Reply.Kind == "move" ? $"{stopped} in a minute, when the source domain has released the disk." : $"{stopped}.";
+    }
 }

@@ -54,6 +54,19 @@ public sealed class TaskWatchTests
     }
 
     [Theory]
+    [InlineData("copy", "It is safe to retry.")]
+    [InlineData("move", "It is safe to retry in a minute, when the source domain has released the disk.")]
+    public async Task A_task_that_was_lost_with_its_SPM_says_when_to_retry(string kind, string advice)
+    {
+        using var node = Answering(new ErrorReply("no such task.", nameof(RefusalCode.NotFound), null, null));
+        var watch = new TaskWatch(node, InState(OfSpm, "running") with { Kind = kind }, TimeProvider.System);
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => watch.FollowAsync(null, CancellationToken.None));
+
+        Assert.EndsWith(advice, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(OfSpm)]
     [InlineData(OfGuest)]
     public async Task An_interrupt_cancels_the_task_once_and_waits_for_its_end(string id)
