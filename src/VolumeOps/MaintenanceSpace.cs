@@ -18,7 +18,9 @@ static class MaintenanceSpace
     {
         if (bytes > Math.Max(ToleranceBytes, space.MaintenanceBytes))
         {
-            throw Refusal.NoSpace($"{what}: the pool is too full. {SizeText.Format(bytes)} are needed; {Describe(space)}");
+            var shortage = bytes < space.FreeBytes ? Describe(space)
+                : $"{SizeText.Format(space.FreeBytes)} are free. Delete volumes or enlarge the pool.";
+            throw Refusal.NoSpace($"{what}: the pool is too full. {SizeText.Format(bytes)} are needed; {shortage}");
         }
     }
 
