@@ -34,6 +34,7 @@ sealed record BackupPlan(long Number, IReadOnlyList<StoredBackup> Chain, StoredB
         }
         var checkpoint = chain.FindLast(one => one.HasCheckpoint);
         return new(number, chain, checkpoint, checkpoint is null ? "the guest was not running at the earlier backups"
-            : $"the disk has lost checkpoint '{checkpoint.Manifest.Checkpoint}', for example through a killed QEMU or a revert");
+            : $"the disk has lost checkpoint '{checkpoint.Manifest.Checkpoint}', "
+                + "for example through a killed QEMU, a revert or a compaction");
     }
 }
