@@ -23,6 +23,6 @@ readonly record struct SuperblockReading(Superblock Superblock, RecordError Firs
         }
         return error == RecordError.None ? new(superblock!, first) : throw Refusal.Damaged(
             $"{path}: sector 0 of the volume 'spm' is not valid: {Explanation.Of(error)} ({error}), and the backup superblock cannot " +
-            "replace it. See 'spm domain check --lun', and use the version of spm that created this domain.");
+            "replace it. See 'spm domain check --domain PATH', and use the version of spm that created this domain.");
     }
 }

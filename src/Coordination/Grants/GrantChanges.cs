@@ -26,7 +26,7 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
         if (await PinAsync() is not { } pin)
         {
             throw Refusal.Unavailable(
-                "the pool has no certificate authority yet. The SPM node creates one within seconds; with --lun, start a node first.");
+                "the pool has no certificate authority yet. The SPM node creates one within seconds; if no node runs, start one.");
         }
         foreach (var (copies, _) in grants)
         {

@@ -58,7 +58,7 @@ sealed class DeadHostCheck(Membership membership)
             {
                 HostState.Live => $"{host} is alive: it renewed its lease {host.View.UnchangedFor.TotalSeconds:0.#} s ago. Nothing was changed.",
                 HostState.Unreadable =>
-                    $"the lease of {host} is damaged, so the host counts as alive. 'spm lease show --lun LUN' shows the details.",
+                    $"the lease of {host} is damaged, so the host counts as alive. 'spm lease show --domain LUN' shows the details.",
                 _ =>
                     $"{host} has not renewed its lease for {host.View.UnchangedFor.TotalSeconds:0} s and will be proven dead in at most " +
                     $"{Left(dead - host.View.UnchangedFor):0} s. Try again then.",

@@ -40,7 +40,7 @@ static class OfflineMove
         }
         catch (Refusal refused) when (refused.Code == RefusalCode.Conflict)
         {
-            throw Refusal.Conflict($"{end.Path}: {refused.Message} With --lun a move needs exclusive access to both domains; "
+            throw Refusal.Conflict($"{end.Path}: {refused.Message} With paths, a move needs exclusive access to both domains; "
                 + "while their nodes are running, use --url and --to-url instead.");
         }
     }

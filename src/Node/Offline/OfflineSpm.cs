@@ -134,7 +134,7 @@ sealed class OfflineSpm : IAsyncDisposable
             $"an offline command on another host (host id {maybe.OwnerId}) holds the SPM lease and is not renewing it. If it is dead, "
                 + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),
         AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict(
-            $"the SPM is alive: {Name(live.OwnerId, live.Generation)}. Connect to it with --url instead of --lun."),
+            $"the SPM is alive: {Name(live.OwnerId, live.Generation)}. Connect to it with --url instead of --domain PATH."),
         AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
             $"the SPM is {Name(maybe.OwnerId, maybe.Generation)}; connect to it with --url. If that host is dead, "
                 + $"--wait takes over after at most {maybe.Remaining.TotalSeconds:0} s."),

@@ -50,7 +50,7 @@ static class ImageVerbs
         {
             Description = "UUID, unique UUID prefix, or alias; 'all' (the default) for every cow volume",
         };
-        var command = new Command("end", "Show the end offset of the used part of an image: a file, or volumes on a LUN (--lun).")
+        var command = new Command("end", "Show the end offset of the used part of an image: a file, or volumes on a LUN (--domain).")
         {
             optional, lun, volume, sectorSize, json,
         };
@@ -62,7 +62,7 @@ static class ImageVerbs
                 return 0;
             }),
             (null, { } path) => await EndsAsync(path, parsed.GetValue(sectorSize), parsed.GetValue(volume), parsed.GetValue(json)),
-            _ => throw Refusal.Invalid("specify either a file, or --lun and --volume."),
+            _ => throw Refusal.Invalid("specify either a file, or --domain and --volume."),
         });
         return command.In(DomainScope.Storage);
     }

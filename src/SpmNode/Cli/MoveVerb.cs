@@ -41,7 +41,7 @@ static class MoveVerb
             {
                 ({ } here, { } there, null, null) => (here, there),
                 (null, null, { } here, { } there) => (here, there),
-                _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --lun and --to-lun while none is."),
+                _ => throw Refusal.Invalid("use --url and --to-url while nodes are running, or --domain and --to-domain while none is."),
             };
             var moved = await CommandContext.RunAsync("moving", asJson, stop, context =>
             {

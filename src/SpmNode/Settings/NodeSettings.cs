@@ -160,7 +160,7 @@ static class NodeSettings
         Normalize(options);
         if (string.IsNullOrEmpty(options.Lun))
         {
-            throw Refusal.Invalid("no domain specified. Set --domain (or --lun), SPM__DOMAIN, or \"domain\" in the configuration to a LUN "
+            throw Refusal.Invalid("no domain specified. Set --domain, SPM__DOMAIN, or \"domain\" in the configuration to a LUN "
                 + "or the directory of a file domain.");
         }
         if (options.HostId is < 0 or > 239)

@@ -64,7 +64,7 @@ static class InitVerbs
 
     static async Task<int> RunAsync(ParseResult parsed, SetupPlan plan)
     {
-        var (asJson, next) = (parsed.GetValue(json), $"spm join --lun {Shell.Word(plan.Settings.Lun)}");
+        var (asJson, next) = (parsed.GetValue(json), $"spm join --domain {Shell.Word(plan.Settings.Lun)}");
         if (!asJson)
         {
             Output.WriteTable(["", ""], plan.Rows);

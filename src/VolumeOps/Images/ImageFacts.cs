@@ -22,7 +22,8 @@ sealed class ImageFacts(ImageWork work)
         // A description does not affect guests, but a change of legality or generation requires that no host is using the volume.
         await using var hold = legality is null && !change.NextGeneration ? null : await work.HoldAsync([volume]);
         volume = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be changed"), change.ExpectedGeneration);
-        var slot = volume.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why.");
+        var slot = volume.Slot
+            ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --domain PATH' shows why.");
         // R48: an operator accepts the copy of an interrupted move by making it legal.
         if (!(legality is null ? volume.Tags : volume.Tags with { MovedFrom = null }).IsUsable)
         {

@@ -49,7 +49,7 @@ sealed class ImageLabels(ImageWork work)
     public async Task<VolumeInfo> RenameAsync(VolumeInfo volume, string alias, int? generation = null)
     {
         TextRules.CheckAlias(alias, volume.Slot
-            ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --lun' shows why."));
+            ?? throw Refusal.Conflict($"volume {volume.Name} has no valid slot; 'spm domain check --domain PATH' shows why."));
         using var locked = work.Locks.Take([volume.Uuid]);
         var before = ImageWork.Expect(LiveMarks.Unmarked(work.Find(volume.Name), "cannot be renamed"), generation);
         if (!Fits(Renamed(before.Slot!, alias)))

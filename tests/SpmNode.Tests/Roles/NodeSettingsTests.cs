@@ -8,7 +8,7 @@ namespace OvirtSpm.SpmNode.Tests.Roles;
 public sealed class NodeSettingsTests
 {
     [Theory]
-    [InlineData("--lun", "--host-id 1")]
+    [InlineData("--domain", "--host-id 1")]
     [InlineData("host id 240", "--lun /l --host-id 240")]
     [InlineData("host id -1", "--lun /l --host-id -1")]
     [InlineData("hold limit", "--lun /l --host-id 1 --hold-limit 111")]

@@ -34,8 +34,8 @@ static class HostSetupVerb
             var (luns, back) = (Array.ConvertAll(parsed.Locations(lun), LunAccess.PathOf), parsed.GetValue(undo));
             if (luns.Length == 0 != back)
             {
-                throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Use it without --lun."
-                    : "specify --lun once for each LUN of the pool.");
+                throw Refusal.Invalid(back ? "--undo removes everything that 'spm host setup' wrote. Use it without --domain."
+                    : "specify --domain once for each LUN of the pool.");
             }
             var inspected = await LvmLuns.InspectAsync(luns, parsed.GetValue(sectorSize));
             foreach (var locked in inspected.Where(one => one.IsLocked))

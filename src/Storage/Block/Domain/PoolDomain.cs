@@ -110,7 +110,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
         {
             throw Refusal.Conflict(
                 $"{lun.Path}: domain {group.Name} has no volume 'spm': oVirt created it, and it is not adopted yet. It can be read; " +
-                $"'spm domain adopt --lun {Shell.Word(lun.Path)}' shows what has to be added before it can be served.");
+                $"'spm domain adopt --domain {Shell.Word(lun.Path)}' shows what has to be added before it can be served.");
         }
         var domain = new PoolDomain(lun, group, description, tags) { IsMetadataLost = isLost };
         (domain.Superblock, domain.SuperblockError) = await SuperblockReading.ReadAsync(domain.Spm, domain.Uuid, lun.Path);

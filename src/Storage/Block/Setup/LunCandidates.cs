@@ -45,8 +45,8 @@ sealed class LunCandidates(string sysfs = "/sys")
             [] => throw Refusal.NotFound(
                 $"no empty LUN of at least {SizeText.Format(DomainLimits.SmallestLunBytes)} is connected to this host. "
                 + $"{(found.Count == 0 ? "Map one to it, and connect (iscsiadm, nvme connect)" : $"Found: {Describe(found)}")}. Or specify "
-                + "one with --lun."),
-            var several => throw Refusal.Conflict($"several LUNs are possible: {Describe(several)}. Choose one with --lun."),
+                + "one with --domain."),
+            var several => throw Refusal.Conflict($"several LUNs are possible: {Describe(several)}. Choose one with --domain."),
         };
     }
 

@@ -81,7 +81,7 @@ static class LunCheck
             null => Fine("lvm2", "not installed"),
             HostPlan.Nothing nothing => Fine("lvm2", $"ignores the LUN: {nothing.Why}"),
             _ => Wrong("lvm2", "can open and change the LUN on this host. 'spm host setup "
-                + $"{string.Join(' ', devices.Select(path => $"--lun {Shell.Word(path)}"))} --yes' prevents that"),
+                + $"{string.Join(' ', devices.Select(path => $"--domain {Shell.Word(path)}"))} --yes' prevents that"),
         };
     }
 }

@@ -32,7 +32,7 @@ static class LunPreparation
             + "cannot be told from data. Nothing was done. If it holds nothing that you need, zero both of its ends with "
             + $"'blkdiscard --zeroout --length {LunCandidates.ProbeBytes} {Shell.Word(lun.Path)}' and "
             + $"'blkdiscard --zeroout --offset {lun.SizeBytes - LunCandidates.ProbeBytes} {Shell.Word(lun.Path)}', and try again.",
-        _ => $"{lun.Path} is not empty: {lun.Holds}. Nothing was done. If it is the LUN of a pool, 'spm join --lun "
+        _ => $"{lun.Path} is not empty: {lun.Holds}. Nothing was done. If it is the LUN of a pool, 'spm join --domain "
             + $"{Shell.Word(lun.Path)}' or 'spm domain attach' without --create adds this host to it. To overwrite its content, run "
             + "'spm domain create --wipe' first.",
     };

@@ -118,12 +118,13 @@ sealed class LunReader(ILun lun) : IStoragePool
         }
         if (group.Uuid != domain.Group.Uuid)
         {
-            throw Refusal.Damaged($"{domain.Lun.Path}: the LUN holds volume group {group.Name} instead of {domain.Group.Name}. Stop this node and run 'spm domain check --lun'.");
+            throw Refusal.Damaged($"{domain.Lun.Path}: the LUN holds volume group {group.Name} instead of {domain.Group.Name}. "
+                + "Stop this node and run 'spm domain check --domain PATH'.");
         }
         if (domain.MovedSince(group) is { } moved)
         {
             // R23: this process would still access the special volumes at their old offsets.
-            throw Refusal.Damaged($"{domain.Lun.Path}: {moved}. Stop this node and run 'spm domain check --lun'.");
+            throw Refusal.Damaged($"{domain.Lun.Path}: {moved}. Stop this node and run 'spm domain check --domain PATH'.");
         }
         domain.Seen.Observe(group);
         return group;

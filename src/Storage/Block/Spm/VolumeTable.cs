@@ -136,7 +136,7 @@ sealed class VolumeTable
         {
             await ReadSlotAsync(slot);
             var now = slots[slot].Slot ?? throw Refusal.Conflict(
-                $"slot {slot} of volume {volume} is no longer valid; 'spm domain check --lun' shows why.");
+                $"slot {slot} of volume {volume} is no longer valid; 'spm domain check --domain PATH' shows why.");
             await WriteSlotAsync(slot, volume, change(now));
             await ReadSlotAsync(slot);
         }

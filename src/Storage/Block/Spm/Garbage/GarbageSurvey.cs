@@ -129,7 +129,7 @@ static class GarbageSurvey
             else if (!map.IsIdle && OfflineHostIds.IsOffline(host, null))
             {
                 yield return new Garbage.OfflineEntries(host,
-                    $"a command run with --lun is using {SlotRanges.Format(map.Active().Select(entry => entry.Slot))}, or was killed while "
+                    $"an offline command is using {SlotRanges.Format(map.Active().Select(entry => entry.Slot))}, or was killed while "
                         +
                     "using it");
             }

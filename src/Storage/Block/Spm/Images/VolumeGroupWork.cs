@@ -36,7 +36,8 @@ sealed class VolumeGroupWork(
         {
             foreach (var volume in volumes)
             {
-                var slot = volume.Tags.Slot ?? throw Refusal.Conflict($"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. See 'spm domain check --lun'.");
+                var slot = volume.Tags.Slot ?? throw Refusal.Conflict(
+                    $"volume {volume.Name} has no MD_ tag, so it is unknown whether a host uses it. See 'spm domain check --domain PATH'.");
                 holds.Add(await SlotHold.TryTakeAsync(maps, slot, generation)
                     ?? throw Refusal.Conflict(
                         $"volume {volume.Name} is in use on the SPM's host; stop its guest or deactivate it first, or see 'spm task list'. "
