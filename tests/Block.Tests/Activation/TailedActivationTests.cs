@@ -99,13 +99,27 @@ public class TailedActivationTests
     public async Task A_guest_that_never_grew_has_a_reserve_where_its_image_says_so()
     {
         var (host, active) = await ActiveAsync(imageEndBytes: (int)Extent - (1 << 20));
-        Assert.Equal(Extent - (1 << 20), active.Export.AllocatedBytes);
+        Assert.Equal(Extent - (1 << 20) + (128 << 10), active.Export.AllocatedBytes);
         host.AskForHeld = (_, _, _) => Task.FromResult(GrowthAnswer.PoolFull);
         var write = Write(Sectors - 5);
         await PassUntilAsync(host, () => write.Result is not null);
         Assert.StartsWith("8:0 ", write.Result, StringComparison.Ordinal);
         await PassUntilAsync(host, () => kernel.Count == 2);
         Assert.Equal("ENOSPC", Write(Sectors).Result);
+    }
+
+    [Fact]
+    public async Task R15_QEMU_can_store_the_bitmaps_of_a_guest_that_has_not_written_since_its_start()
+    {
+        const int ImageEndBytes = 1 << 20;
+        await ActiveAsync(imageEndBytes: ImageEndBytes);
+
+        // QEMU reads the sector of a bitmap's table before it writes it, and then does the same for the directory in the next cluster.
+        foreach (var sector in new[] { ImageEndBytes / 512, (ImageEndBytes + (64 << 10)) / 512 })
+        {
+            Assert.StartsWith("8:0 ", Write(sector, isRead: true).Result, StringComparison.Ordinal);
+            Assert.StartsWith("8:0 ", Write(sector).Result, StringComparison.Ordinal);
+        }
     }
 
     [Fact]
@@ -313,7 +327,7 @@ public class TailedActivationTests
 
     string Guest => TailLayers.GuestOf(volume!).Uuid;
 
-    FakeWrite Write(long sector) => kernel.Write(Guest, sector);
+    FakeWrite Write(long sector, bool isRead = false) => kernel.Write(Guest, sector, isRead: isRead);
 
     /// <param name="imageEndBytes">Of an image in it; null where there is none.</param>
     async Task<(TestHost Host, ActiveVolume Active)> ActiveAsync(int? imageEndBytes = null)

@@ -275,7 +275,7 @@ main() {
     restore_in_place
     restore_a_whole_guest
     tutorial 5
-    ! grep -E 'defect|Unhandled exception' host?/node.log || fail 'a node has logged a defect.'
+    ! grep -E 'defect|Unhandled exception|read past the end' host?/node.log || fail 'a node has logged a defect.'
     echo "[$SECONDS s] all commands have succeeded"
 }
 

@@ -19,8 +19,6 @@ namespace OvirtSpm.Storage.Block.Activation.Mapped.Tail;
 /// </remarks>
 internal sealed class TailStack
 {
-    private const long LargestSectorBytes = 4096;
-
     private readonly IDeviceMapper _mapper;
     private readonly MapIdentity _volume, _guest;
     private readonly string _number;
@@ -70,9 +68,9 @@ internal sealed class TailStack
         bool readOnly = false, Func<long>? nominalBytes = null)
     {
         var (guest, own) = (TailLayers.GuestOf(volume), Require(mapper, volume.Uuid));
-        // R15: the reserve is the part of the last extent that the guest has not written to.
+        // R15: the reserve is most of the part of the last extent that the guest has not written to.
         var writable = TailTable.WritableBytes(allocatedBytes, reserveBytes, nominalBytes?.Invoke());
-        var end = Math.Min(allocatedBytes, Math.Max(writable, CowSizes.RoundUp(writtenBytes, LargestSectorBytes)));
+        var end = Math.Min(allocatedBytes, Math.Max(writable, TailTable.FirstEnd(allocatedBytes, writtenBytes)));
         var chain = new TailChain(end, [], IsDropped: true);
         var stack = new TailStack(mapper, volume, own.Number, chain, (end, null), allocatedBytes, sizeBytes, reserveBytes) { IsReadOnly = readOnly };
         stack._nominalBytes = nominalBytes;

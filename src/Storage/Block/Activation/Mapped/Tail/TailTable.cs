@@ -9,9 +9,22 @@ internal static class TailTable
 {
     public const long SectorBytes = 512;
 
+    private const long LargestSectorBytes = 4096, ClusterBytes = 64 << 10;
+
     /// <summary>R15: where the reserve begins. At the nominal size, it shrinks so that a full, unfragmented image fits below it.</summary>
     public static long WritableBytes(long allocatedBytes, long reserveBytes, long? nominalBytes) => allocatedBytes
         - (allocatedBytes == nominalBytes ? Math.Min(reserveBytes, CowSizes.RoundUp(allocatedBytes / 40, 64 << 10)) : reserveBytes);
+
+    /// <summary>R15: the lowest end of a new guest's map, which leaves the image an eighth of the unused space.</summary>
+    /// <remarks>
+    /// QEMU reads a new cluster before it writes less than a sector into it, such as the table of a bitmap. Beyond the end that read would
+    /// fail (R47), and the write could fail with it. A guest that has not written since its start has had no extend to prevent this.
+    /// </remarks>
+    public static long FirstEnd(long allocatedBytes, long writtenBytes)
+    {
+        var roomBytes = Math.Max(0, allocatedBytes - writtenBytes) / 8;
+        return CowSizes.RoundUp(writtenBytes, LargestSectorBytes) + roomBytes - (roomBytes % ClusterBytes);
+    }
 
     /// <param name="volume">The device number of the volume's own map.</param>
     /// <param name="gate">The gate for requests beyond <paramref name="endBytes"/>; null if the device ends there.</param>
