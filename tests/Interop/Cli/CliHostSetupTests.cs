@@ -35,7 +35,7 @@ public sealed class CliHostSetupTests
         Assert.Equal(before, Said(etc));
         (await SetupAsync("--lun", $"{names}/own", "--yes")).Refused("volume group 'own'", "not a storage domain");
         (await SetupAsync("--lun", device.Device, "--yes")).Refused("no persistent name", "/dev/disk/by-id");
-        (await SetupAsync("--yes")).Misused("--lun");
+        (await SetupAsync("--yes")).Misused("--domain");
         Assert.Equal(before, Said(etc));
 
         var done = (await SetupAsync("--lun", $"{names}/lun", "--yes")).Succeeded().Output;
