@@ -23,7 +23,7 @@ public sealed class LiveReserveTests
         await FillAsync(pool, leftMib: 200);
         await pool.Host.Client.AskAsync(new SpaceRequest(ReserveMib: reserveMib));
 
-        await pool.RefusedAsync("volume compact db", Reserved);
+        await pool.RefusedAsync("volume compact db", "200 MiB are free. Delete volumes or enlarge the pool");
         await pool.RefusedAsync("snapshot delete db kept", Reserved);
         await pool.RefusedAsync(new GuestWork.Backup("c1"), Reserved);
         await pool.RefusedAsync("domain trim", Reserved);
