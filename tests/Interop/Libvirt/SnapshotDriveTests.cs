@@ -178,6 +178,7 @@ public sealed class SnapshotDriveTests
         var before = await pool.A.DoAsync("virsh domblklist vm");
         var top = (await pool.A.TypeAsync("spm volume info trial --json")).Succeeded().Json.GetProperty("volume").GetString();
         await pool.A.KillAsync("node", "TERM");
+        await pool.A.DoAsync("rm -r /var/lib/spm/upgrades");
         await pool.A.DoAsync($"virsh dumpxml vm | sed -E 's|/trial@@branch[.][0-9a-f-]+|/trial.{top}|' | virsh define /dev/stdin");
         Assert.NotEqual(before, await pool.A.DoAsync("virsh domblklist vm"));
         await pool.A.StartNodeAsync();
