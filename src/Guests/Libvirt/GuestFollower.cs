@@ -147,7 +147,8 @@ sealed class GuestFollower(
         var open = VolumesAt(state.Files);
         AdmitAgain(state.Files);
         var own = disks.List.All.FindAll(one => one.Guest == guest);
-        var marking = own.Exists(IsCurrentWriter) ? saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value) : Task.CompletedTask;
+        var marking = own.Find(IsCurrentWriter) is { } writer
+            ? saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value, () => stop.HasExited(writer)) : Task.CompletedTask;
         // Ignore errors: marking fails while libvirt is busy with the domain, and is retried after the next poll.
         await marking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var missing = disks.List.All.FindAll(one => one.Guest == guest && !open.Contains(one.Volume) && MustBeOpen(one));
@@ -160,8 +161,12 @@ sealed class GuestFollower(
 
     static bool IsCurrentWriter(Attachment one) => one is { HasEnded: false, State: AttachmentState.Writer };
 
-    static Attachment WithCover(Attachment one, GuestState state) =>
-        IsCurrentWriter(one) ? one with { IsCovered = state.Covered.Any(covered => covered.Volume == one.Volume) } : one;
+    /// <summary>Once QEMU has exited, the hook records the external snapshots, and knows better than an earlier poll.</summary>
+    Attachment WithCover(Attachment one, GuestState state)
+    {
+        var isCovered = state.Covered.Any(covered => covered.Volume == one.Volume);
+        return IsCurrentWriter(one) && isCovered != one.IsCovered && !stop.HasExited(one) ? one with { IsCovered = isCovered } : one;
+    }
 
     bool MustBeOpen(Attachment one)
     {

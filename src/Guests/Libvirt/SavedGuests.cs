@@ -32,12 +32,13 @@ sealed class SavedGuests(LiveHost host, string folder)
     }
 
     /// <summary>Writes the run's id into a running domain's metadata, unless that has already been done.</summary>
-    public async Task MarkAsync(Guid domain)
+    /// <param name="hasExited">Is asked while the record is locked, so that a run which has just ended is never replaced.</param>
+    public async Task MarkAsync(Guid domain, Func<bool> hasExited)
     {
         // Start a run if none is open: the guest may have received its first pool disk while running, or been started under an earlier
         // release.
-        var run = Runs.Update(domain, last => last is { HasEnded: false } ? last : new SavedRun($"{Guid.NewGuid()}", []))!;
-        if (!run.IsMarked)
+        var run = Runs.Update(domain, last => last is { HasEnded: false } || hasExited() ? last : new SavedRun($"{Guid.NewGuid()}", []));
+        if (run is { HasEnded: false, IsMarked: false })
         {
             await host.Libvirt.SetMetadataAsync(domain, DomainPart.Running, Namespace + "run", run.Id);
             Runs.Update(domain, now => now?.Id == run.Id ? now with { IsMarked = true } : now);
