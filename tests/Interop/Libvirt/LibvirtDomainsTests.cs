@@ -20,7 +20,9 @@ public sealed class LibvirtDomainsTests
         await a.DoAsync("spm snapshot create db --name one; spm volume create data --size 224M --domain next; spm guest attach vm data");
         await pool.WritesOnAsync(a);
         await a.DoAsync("spm snapshot create db --name two");
-        await a.RefusedAsync("spm snapshot create --guest vm --name both", "has disks in the domains 'main' and 'next'");
+        await a.DoAsync("spm snapshot create --guest vm --name both");
+        Assert.Contains("both", await a.DoAsync("spm snapshot list db"));
+        Assert.Contains("both", await a.DoAsync("spm snapshot list data"));
         var writes = await pool.WritesInAsync("db@one");
 
         // More than a new volume has, in each domain.
