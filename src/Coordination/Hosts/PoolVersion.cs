@@ -13,17 +13,6 @@ sealed class PoolVersion(Membership membership)
     /// <summary>No earlier release can open the domain any more, so what only this release understands may be stored.</summary>
     public bool HasRisen => current >= Superblock.NewestVersion;
 
-    /// <param name="what">The start of the error message.</param>
-    /// <exception cref="Refusal">A node of the previous release would drop what the request stores.</exception>
-    public void Require(string what)
-    {
-        if (!HasRisen)
-        {
-            throw Refusal.Conflict($"{what}, because that needs all hosts of the pool to be upgraded. 'spm health' names the others.")
-                .Because(GuestRequest.NotUpgraded);
-        }
-    }
-
     /// <exception cref="Refusal">A later release has raised the version, or the superblock is damaged.</exception>
     public async Task ReadAsync() =>
         current = Math.Max(current, (await SuperblockReading.ReadAsync(area.Spm, area.Uuid, area.Path)).Superblock.Version);

@@ -13,10 +13,6 @@ sealed class GuestRecords(
     public async Task<RecordStepReply> StepAsync(RegisteredGuest guest, RecordStep step)
     {
         var notes = new GuestNotes();
-        if (step.Action != RecordAction.Read)
-        {
-            host.Membership.Version.Require($"guest '{guest.Name}' was not changed");
-        }
         var name = step.Name ?? "";
         byte[]? archive = null;
         switch (step.Action)

@@ -42,10 +42,6 @@ sealed class GuestSettings(LiveHost host, DefinitionStore store, GuestFolder fol
         {
             throw Refusal.Invalid($"{what}: the order must be a number from 0 to {GuestSettingsRequest.HighestOrder}, or none.");
         }
-        if (request with { Restart = null } != new GuestSettingsRequest())
-        {
-            host.Membership.Version.Require(what);
-        }
         if (request.Autostart is not null && folder.Manager is { } manager)
         {
             throw Refusal.Conflict($"{what}: {manager} manages this host, and decides which guests start.");

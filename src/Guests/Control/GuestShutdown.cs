@@ -17,7 +17,6 @@ sealed class GuestShutdown(
 
     public async Task<DefinitionReply> StopAsync(RegisteredGuest guest, StopGuestRequest request)
     {
-        host.Membership.Version.Require($"guest '{guest.Name}' was not stopped");
         if (guest.Valid.IsRunning && await FindHostAsync(guest) is { Presence: Presence.Renewing })
         {
             RefuseOtherManager(guest);

@@ -159,13 +159,8 @@ sealed class DefinitionStore(AttachmentService disks)
     }
 
     /// <summary>Does not wait, and ignores a failure, because that node's next scan finds the change too.</summary>
-    public void Tell(string url, RegisteredGuest changed)
-    {
-        if (host.Membership.Version.HasRisen)
-        {
-            _ = host.PeerAt(url).RereadAsync($"{changed.Uuid}").NoteDefects("announcing the change of a guest");
-        }
-    }
+    public void Tell(string url, RegisteredGuest changed) =>
+        _ = host.PeerAt(url).RereadAsync($"{changed.Uuid}").NoteDefects("announcing the change of a guest");
 
     public async Task<RegisteredGuest> CreateAsync(DomainXml guest)
     {

@@ -18,8 +18,7 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
             return;
         }
         // Only a user can start a guest whose flag is so new that the node has yet to see it.
-        var isChecked = host.Membership.Version.HasRisen ? !folder.HasAutostart(guest.Name) || HadFlag(guest) : RestartMark.IsIn(record);
-        if (isChecked && WhyNotAtBoot(guest, record) is { } why)
+        if (HasStoredFlag(guest) && WhyNotAtBoot(guest, record) is { } why)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is not started at this host's boot, because {why}. To start it here, run "
                 + $"'spm guest start {guest.Word}'.");
@@ -36,7 +35,7 @@ sealed class GuestAutostart(LiveHost host, DefinitionStore store, GuestRuns runs
         {
             return;
         }
-        var isInCharge = host.Membership.Version.HasRisen && folder.Manager is null;
+        var isInCharge = folder.Manager is null;
         if (!hasHandledBoot)
         {
             await HandleBootAsync(isInCharge);

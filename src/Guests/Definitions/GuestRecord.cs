@@ -12,7 +12,6 @@ namespace OvirtSpm.Guests.Definitions;
 /// <code>
 ///  0 8B magic "SPMGUEST"    8 32B SHA-256 of all that follows    40 u32 version 1    44 u32 length    48 this record as JSON
 /// </code>
-/// The fields from <see cref="Down"/> to <see cref="Unfinished"/> are written only once the pool version has risen (R41).
 /// </remarks>
 /// <param name="Xml">The definition, as <see cref="PortableXml"/>.</param>
 /// <param name="Revision">The number of changes to the XML, and its fingerprint.</param>

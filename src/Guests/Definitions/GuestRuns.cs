@@ -71,7 +71,7 @@ sealed class GuestRuns(
             return exchange.Run().Record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Down = null, IsStopWanted = false,
-                Home = Away(restart is null || !host.Membership.Version.HasRisen ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
+                Home = Away(restart is null ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
             };
         }));
         Open(guest, files, RunPhase.Running, exchange!, notes, former);

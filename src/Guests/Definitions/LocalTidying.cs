@@ -19,7 +19,7 @@ sealed class LocalTidying(
     public async Task StepAsync(RegisteredGuest guest)
     {
         var file = folder.DefinitionOf(guest.Name);
-        if (!File.Exists(file) || !host.Membership.Version.HasRisen || !host.Membership.IsValid || !folder.HasLibvirt)
+        if (!File.Exists(file) || !host.Membership.IsValid || !folder.HasLibvirt)
         {
             states.Remove(guest.Uuid);
             return;
@@ -45,7 +45,7 @@ sealed class LocalTidying(
     {
         try
         {
-            if (host.Membership.Version.HasRisen && host.Membership.IsValid && WithThisHost(guest) is not null)
+            if (host.Membership.IsValid && WithThisHost(guest) is not null)
             {
                 await store.ChangeAsync(guest, WithThisHost);
             }

@@ -15,8 +15,6 @@ sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, F
     /// <summary>A guest has ended with this host, which must not start it again before it has booted.</summary>
     public bool HasSeenShutdown => shutdownSeenAt is { } at && host.Clock.GetElapsedTime(at) < ShutdownTime;
 
-    bool HasRisen => host.Membership.Version.HasRisen;
-
     /// <summary>What the hook has noted. Without that, the node has seen the end first, or the start has failed.</summary>
     public RunEnd Observe(Guid guest, string name, HostRun run)
     {
@@ -40,16 +38,12 @@ sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, F
     }
 
     /// <inheritdoc cref="GuestRecord.Outside"/>
-    public string? OutsideOf(RegisteredGuest running) => HasRisen ? outside.OfRunning(running) : null;
+    public string? OutsideOf(RegisteredGuest running) => outside.OfRunning(running);
 
     /// <param name="end">Null for a stop that a node of version 1.4.0 has noted.</param>
     public GuestRecord Close(RegisteredGuest guest, GuestRecord record, RunEnd? end)
     {
-        record = record with { IsRunning = false, RunDisks = null, Down = null };
-        if (!HasRisen)
-        {
-            return record;
-        }
+        record = record with { IsRunning = false, RunDisks = null };
         if (end is { IsHostStopping: true } && end.Boot == host.Membership.Identity.BootId)
         {
             shutdownSeenAt = host.Clock.GetTimestamp();
