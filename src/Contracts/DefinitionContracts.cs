@@ -141,9 +141,6 @@ public enum DefinitionAction
     /// <summary>Fails if a restart or an autostart must not attach the guest's disks.</summary>
     CheckStart,
 
-    /// <summary>Forgets the attempts to restart the guest. Only version 1.4.0 sends it.</summary>
-    ResetAttempts,
-
     /// <summary>Lists the other hosts that have the XML's disks in this domain, after an attempt to fence one if that is ordered.</summary>
     Holders,
 

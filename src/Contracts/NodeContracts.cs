@@ -73,7 +73,7 @@ public sealed record StatusReply(
     /// <summary>The encryption of each block device of a domain on LUNs.</summary>
     public IReadOnlyList<EncryptionReply>? Encryption { get; init; }
 
-    /// <summary>The version of a shared domain, which rises when all its hosts are upgraded. Null from nodes of 1.4.0.</summary>
+    /// <summary>The version of a shared domain, which rises when all its hosts are upgraded. Null on local storage.</summary>
     public int? PoolVersion { get; init; }
 
     /// <summary>The health of the whole domain. Only <c>spm status --json</c> adds it.</summary>

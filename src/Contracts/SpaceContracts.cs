@@ -12,7 +12,6 @@ namespace OvirtSpm.Contracts;
 /// The time until the pool is full, at the allocation rate of the last few minutes; null while nothing is being allocated,
 /// or while all volumes on a LUN fit at their maximum.
 /// </param>
-/// <param name="RefusesShortPrefixes">Changes refuse a uuid prefix of under 8 characters. Only nodes up to 1.4.0 may omit it.</param>
 /// <param name="Takeover">The takeover mode: <c>quick</c>, or null for the default, <c>proven</c>.</param>
 /// <param name="State"><c>active</c>, or <c>closed</c> to new disks.</param>
 /// <param name="Discard">Space that is freed by deletions, merges and reductions is discarded.</param>
@@ -22,7 +21,7 @@ namespace OvirtSpm.Contracts;
 public sealed record SpaceReply(
     long SizeBytes, long FreeBytes, long PromisedBytes, int? OvercommitPercent, long? PromiseLimitBytes, long ReserveBytes, int WarnPercent,
     string? Level = null, double? BytesPerSecond = null, double? SecondsToFull = null, long UnseenBytes = 0,
-    bool? RefusesShortPrefixes = null, string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
+    string? Takeover = null, string? State = null, bool? Discard = null, long? MaxDiskBytes = null,
     bool? Subclusters = null, IReadOnlyList<string>? FormerNames = null);
 
 /// <summary>Changes the pool's rules. A null field leaves that rule unchanged.</summary>

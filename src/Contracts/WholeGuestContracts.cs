@@ -3,8 +3,8 @@ namespace OvirtSpm.Contracts;
 /// <summary>An operation on a registered guest with all its disks. <see cref="DiskRequest.Disk"/> is the guest's name or UUID.</summary>
 public abstract record GuestRequest : DiskRequest
 {
-    /// <summary>The reasons for refusing a guest that has no record, or whose pool is still being upgraded.</summary>
-    public const string NotRegistered = "NOT_REGISTERED", NotUpgraded = "NOT_UPGRADED";
+    /// <summary>The reason for refusing a guest that has no record.</summary>
+    public const string NotRegistered = "NOT_REGISTERED";
 }
 
 /// <summary>Copies a stopped guest. The copy has new addresses and an empty TPM.</summary>

@@ -23,7 +23,7 @@ static class SpaceDescription
         space.SizeBytes, space.FreeBytes, space.PromisedBytes, space.Rules.OvercommitPercent, space.PromiseLimitBytes, space.ReserveBytes, space.Rules.WarnPercent,
         watch?.Level.ToString().ToLowerInvariant(), watch is null ? null : Math.Round(watch.BytesPerSecond),
         watch?.TimeToFull(space) is { } left ? Math.Round(left.TotalSeconds) : null, space.UnseenBytes,
-        RefusesShortPrefixes: true, space.Rules.IsQuickTakeover ? "quick" : null,
+        space.Rules.IsQuickTakeover ? "quick" : null,
         space.Rules.IsClosed ? "closed" : "active", space.Rules.Discards, space.Rules.MaxDiskBytes, space.Rules.UsesSubclusters,
         space.Rules.FormerNames is [] ? null : [.. space.Rules.FormerNames]);
 

@@ -31,9 +31,9 @@ public sealed class NodeCallsTests
     }
 
     [Theory]
-    [InlineData("1.3.0", "live", true)]
-    [InlineData("1.3.0", "free", false)]
-    [InlineData("1.4.0", "live", false)]
+    [InlineData("1.4.0", "live", true)]
+    [InlineData("1.4.0", "free", false)]
+    [InlineData("1.5.0", "live", false)]
     public async Task A_remote_command_is_refused_only_by_a_running_node_that_is_too_old(string build, string state, bool isRefused)
     {
         var node = new ScriptedNode { Known = [new(2, "b", state, 1, "http://b:7400", "hsm", 1, "device", build, 0, false, "node")] };
@@ -42,7 +42,7 @@ public sealed class NodeCallsTests
 
         var refusal = await Record.ExceptionAsync(client.RequireReleaseAsync);
 
-        Assert.Equal(isRefused, refusal?.Message.Contains("Upgrade that pool to 1.4.0 first", StringComparison.Ordinal) == true);
+        Assert.Equal(isRefused, refusal?.Message.Contains("Upgrade that pool to 1.5.0 first", StringComparison.Ordinal) == true);
     }
 
     /// A node of an older version redirects so; it went round fifty times and "answered 307 without a reason of ours".

@@ -139,7 +139,6 @@ static class PoolRoutes
                 ? ReadAsync(node, http, request, reading) : request.AskAsync(node, stop: http.HttpContext.RequestAborted)));
         }
         Operators.Announce(http, request);
-        await ShortPrefixGuard.CheckAsync(node, request);
         if (request is ITaskRequest work && TaskRoutes.IsAsync(http))
         {
             return await TaskRoutes.BeginAsync(node, http, async () =>

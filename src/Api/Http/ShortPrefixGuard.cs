@@ -6,8 +6,7 @@ using OvirtSpm.VolumeOps;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>Applies <see cref="ShortPrefixRule"/> to the volumes that a request names.</summary>
-/// <remarks>The node that receives a request checks it, because an SPM of version 1.4.0 may accept a short prefix.</remarks>
+/// <summary>Applies <see cref="ShortPrefixRule"/> to the volume in a request's path. The SPM checks those in the body.</summary>
 static class ShortPrefixGuard
 {
     const string WarningHeader = "Spm-Warning";
@@ -31,19 +30,6 @@ static class ShortPrefixGuard
             }
         }
         await next(context);
-    }
-
-    /// <summary>Checks the volumes in the body of a request that the SPM has yet to admit.</summary>
-    public static async Task CheckAsync(INodeService node, IPoolRequest request)
-    {
-        try
-        {
-            await ShortPrefixRule.CheckAsync(node, request);
-        }
-        catch (Refusal former) when (former.Code == RefusalCode.NotFound)
-        {
-            // R24: the admission decides on a former name here too.
-        }
     }
 
     /// <summary>Whether the request only copies the volume, opens it for reading, or releases it while no guest uses it.</summary>

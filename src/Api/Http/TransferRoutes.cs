@@ -19,12 +19,8 @@ static class TransferRoutes
     public static void Map(WebApplication app, INodeService node, MemoryPool<byte> memory)
     {
         app.MapPost("/v1/uploads", Role.Operator, "volume import '{volume.alias|volume.volume}'",
-            async (UploadRequest request, string? purpose, HttpRequest http) =>
-            {
-                await ShortPrefixGuard.CheckAsync(node, request.Volume);
-                return await ApiServer.AtLeaderAsync(
-                    node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request)), Created);
-            });
+            (UploadRequest request, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request)), Created));
         app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, "volume export '{volume}'",
             (string volume, string? request, string? since, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
                 node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginDownloadAsync(volume, request, since)), Created));

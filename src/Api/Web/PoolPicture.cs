@@ -1,5 +1,4 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Web;
@@ -16,7 +15,7 @@ static class PoolPicture
         var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!)
             .OrderBy(report => report.Status.HostId).ToList();
         var leader = reports.Find(report => report.Status.Role == HostReport.Leading);
-        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind, own.PoolVersion < Superblock.NewestVersion ? true : null));
+        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind));
         rows.Put("health", ProblemList.Of(pool));
         rows.Put("hosts", hosts.Where(host => OfflineHostIds.IsListed(host) && !HostRemoval.IsHolder(host.Name)).Select(host =>
             ($"{host.HostId}",
@@ -86,7 +85,7 @@ static class PoolPicture
     static double? Rounded(double? value) => value is { } exact && exact > 0 && Math.Pow(10, Math.Floor(Math.Log10(exact)) - 1) is var unit ? Math.Round(exact / unit) * unit : value;
 }
 
-sealed record NodeRow(string Domain, string Name, string Role, string Kind, bool? IsUpgrading);
+sealed record NodeRow(string Domain, string Name, string Role, string Kind);
 
 sealed record GuestRow(
     string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks, bool IsLibvirt);

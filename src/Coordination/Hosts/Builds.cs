@@ -4,21 +4,13 @@ namespace OvirtSpm.Coordination.Hosts;
 static class Builds
 {
     /// <summary>The only earlier release that shares a pool with this one.</summary>
-    public static Version Previous { get; } = new(1, 4, 0);
-
-    static readonly Version FirstOfNewestPool = new(1, 5, 0);
+    public static Version Previous { get; } = new(1, 5, 0);
 
     public static string UpgradeAdvice => $"Upgrade all hosts to {Previous} first, or stop all their nodes";
 
     /// <returns>The highest pool version that the program knows; 0 if it is too old to share a pool with this one.</returns>
-    public static int PoolVersionOf(string? build)
-    {
-        if (!Version.TryParse(NameOf(build), out var release) || release < Previous)
-        {
-            return 0;
-        }
-        return release < FirstOfNewestPool ? Superblock.FirstVersion : Superblock.NewestVersion;
-    }
+    public static int PoolVersionOf(string? build) =>
+        Version.TryParse(NameOf(build), out var release) && release >= Previous ? Superblock.SecondVersion : 0;
 
     /// <summary>The release's number, without the commit.</summary>
     public static string NameOf(string? build) => build is null or "" ? "an unknown version" : build.Split('+', '-')[0];

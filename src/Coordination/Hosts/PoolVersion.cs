@@ -10,7 +10,7 @@ sealed class PoolVersion(Membership membership)
 
     public int Current => current;
 
-    /// <summary>No earlier release can open the domain any more, so what only this release understands may be stored.</summary>
+    /// <summary>The version rises no further. A feature compares <see cref="Current"/> with the version that it needs instead.</summary>
     public bool HasRisen => current >= Superblock.NewestVersion;
 
     /// <exception cref="Refusal">A later release has raised the version, or the superblock is damaged.</exception>

@@ -10,13 +10,12 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   0 u64 magic "SPMMEMB\n"   8 u32 version 1    12 u32 CRC-32C of the sector
 ///  16 u64 sequence number    24 u64 generation of the host id's lease
 ///  32 16B pool uuid          48 16B machine id
-///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 4 spares a deposed SPM,
-///                                                           8 follows storage changes, 64 maps oversized volumes)
+///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 1024 beats)
 ///  72 32B SHA-256 of the node key's SubjectPublicKeyInfo   104 32B the same for its next key, or zero
 /// 136 u16 messaging port   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
 /// 144 64B address            208.. ignored, so that the record can grow
 /// </code>
-/// R28 applies as for host records. Only version 1.4.0 reads the flags from 4 to 512, so every node sets them.
+/// R28 applies as for host records. Earlier releases have set the flags from 4 to 512, so these cannot get another meaning.
 /// </remarks>
 /// <param name="Host">The host id, 1 to 250.</param>
 /// <param name="IsClosed">The membership is revoked: other hosts reject this key.</param>
@@ -26,39 +25,23 @@ namespace OvirtSpm.Formats.SpmVolume;
 /// <param name="SpeaksTls">The host's API supports TLS, so other hosts connect to it only that way.</param>
 /// <param name="RefusesPlain">The host answers other machines only over TLS.</param>
 /// <param name="Reached">The number of other hosts that this host reports it can reach over the network.</param>
-/// <param name="SparesDeposed">R36: the host's release follows the rules of quick takeover.</param>
-/// <param name="FollowsStorageChanges">R41: the host's release knows the domain's rules, and handles online changes to its LUNs.</param>
 public sealed record MemberRecord(
     Guid Pool, int Host, ulong Generation, ulong Sequence, Guid MachineId, string Key, string Address, int Port, int Reached = 0,
-    bool IsClosed = false, string NextKey = "", bool SpeaksTls = false, bool RefusesPlain = false, bool SparesDeposed = false,
-    bool FollowsStorageChanges = false) : IHostSector
+    bool IsClosed = false, string NextKey = "", bool SpeaksTls = false, bool RefusesPlain = false) : IHostSector
 {
     public const ulong Magic = 0x0A424D454D4D5053;
     public const uint Version = 1;
     public const int MostAddressBytes = 64;
 
-    /// <summary>R45: the host can map a volume that grows beyond its nominal size.</summary>
-    public bool MapsOversized { get; init; }
-
-    private const uint OversizedFlag = 64;
-
-    /// <summary>The host follows H6 to H9 for registered guests (flag 256).</summary>
-    public bool KeepsGuests { get; init; }
-
-    /// <summary>The host tells a guest that is being restored in place from one that is moving (flag 512).</summary>
-    public bool KnowsRollbacks { get; init; }
-
     /// <summary>R58: this generation renews its host id every second from now on (flag 1024).</summary>
     public bool Beats { get; init; }
 
-    private const uint GuestsFlag = 256, RollbacksFlag = 512, BeatsFlag = 1024;
+    private const uint BeatsFlag = 1024;
     private const ushort Member = 1;
     private const ushort Closed = 2;
     private const byte Protocol = 1;
     private const uint TlsFlag = 1;
     private const uint NoPlainFlag = 2;
-    private const uint SparesFlag = 4;
-    private const uint StorageChangesFlag = 8;
     private const int KeyOffset = 72;
     private const int NextKeyOffset = 104;
     private const int KeyBytes = 32;
@@ -86,9 +69,7 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt16LittleEndian(sector[64..], (ushort)Host);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[66..], IsClosed ? Closed : Member);
         BinaryPrimitives.WriteUInt32LittleEndian(
-            sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (SparesDeposed ? SparesFlag : 0)
-            | (FollowsStorageChanges ? StorageChangesFlag : 0) | (MapsOversized ? OversizedFlag : 0)
-            | (KeepsGuests ? GuestsFlag : 0) | (KnowsRollbacks ? RollbacksFlag : 0) | (Beats ? BeatsFlag : 0));
+            sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (Beats ? BeatsFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -125,18 +106,13 @@ public sealed record MemberRecord(
             pool, host, BinaryPrimitives.ReadUInt64LittleEndian(sector[24..]), BinaryPrimitives.ReadUInt64LittleEndian(sector[16..]),
             SectorSeal.ReadUuid(sector, 48), Convert.ToHexString(sector.Slice(KeyOffset, KeyBytes)), usableAddress, port, sector[140],
             state == Closed,
-            SectorSeal.IsZero(next) ? "" : Convert.ToHexString(next), (flags & TlsFlag) != 0, (flags & NoPlainFlag) != 0,
-            (flags & SparesFlag) != 0, (flags & StorageChangesFlag) != 0);
+            SectorSeal.IsZero(next) ? "" : Convert.ToHexString(next), (flags & TlsFlag) != 0, (flags & NoPlainFlag) != 0);
         if (parsed.Problem() is not null)
         {
             return RecordError.BadField;
         }
 
-        record = parsed with
-        {
-            MapsOversized = (flags & OversizedFlag) != 0, KeepsGuests = (flags & GuestsFlag) != 0,
-            KnowsRollbacks = (flags & RollbacksFlag) != 0, Beats = (flags & BeatsFlag) != 0,
-        };
+        record = parsed with { Beats = (flags & BeatsFlag) != 0 };
         return RecordError.None;
     }
 

@@ -26,7 +26,10 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     public const int FirstVersion = 1;
 
     /// <summary>The pool version of the releases from 1.5.0 on.</summary>
-    public const int NewestVersion = 2;
+    public const int SecondVersion = 2;
+
+    /// <summary>The version to which the SPM raises a domain. A feature names the version that it needs, and never this one.</summary>
+    public const int NewestVersion = SecondVersion;
 
     private const int RegionTableOffset = 128;
     private const int RegionBytes = 32;

@@ -273,9 +273,6 @@ sealed class GuestDefinitions : IGuestDefinitions
             case DefinitionAction.CheckStart:
                 CheckStart(guest);
                 return new();
-            case DefinitionAction.ResetAttempts:
-                await store.ChangeAsync(guest, now => now.Valid with { Restarts = null });
-                return new();
             case DefinitionAction.Arrive:
                 var arrival = new GuestNotes();
                 local.KeepEdits(guest, arrival);

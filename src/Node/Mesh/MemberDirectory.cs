@@ -207,9 +207,7 @@ sealed class MemberDirectory(
             MemberRecord? written = null;
             await membership.PublishMemberAsync(sequence => written = new MemberRecord(
                 controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port,
-                reached,
-                NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded, SparesDeposed: true, FollowsStorageChanges: true)
-                { MapsOversized = true, KeepsGuests = true, KnowsRollbacks = true, Beats = membership.Keeper!.Beats });
+                reached, NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded) { Beats = membership.Keeper!.Beats });
             if (written is not null)
             {
                 lock (gate)

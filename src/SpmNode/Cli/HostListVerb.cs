@@ -24,9 +24,7 @@ static class HostListVerb
         list.SetAction(async parsed =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromSeconds(20));
-            // Every address agrees with the column TLS, also a loopback address and one that a node of version 1.4.0 reports.
-            var hosts = (await node.HostsAsync())
-                .Select(h => h is { RequiresTls: true, Url: { } plain } ? h with { Url = ShownAddress.WithTls(plain) } : h).ToList();
+            var hosts = (await node.HostsAsync()).ToList();
             var groups = parsed.GetValue(json) || parsed.GetValue(all) ? [] : GroupsOf(hosts);
             var shown = hosts.Except(groups.SelectMany(group => group));
             var loaded = await new HostLoads(CommandContext.Create(), node.Address) { Timeout = LoadTimeout }.AddToAsync(shown);

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Health;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Domains;
@@ -76,7 +75,7 @@ static class NodeCommands
                 .. known is { } space ? SpaceVerb.Rows(space)
                     : [["free", status.FreeBytes is { } free ? SizeText.Format(free) : "unknown: the storage is not responding"]],
                 ["timeouts", $"T = {status.IoTimeoutSeconds:0} s, W = {status.WatchdogTimeoutSeconds:0} s: failover at most {status.FailoverBoundSeconds:0.#} s"],
-                ["pool version", $"{status.PoolVersion ?? Superblock.FirstVersion}"],
+                ["pool version", $"{status.PoolVersion}"],
                 ["watchdog", status.Watchdog],
                 .. status.DataPath is { } path ? [["guest disks", path.Describe()]] : Array.Empty<string[]>(),
                 .. (status.Multipath ?? []).Select(lun => new[] { "paths", $"{lun.Device}: "

@@ -12,7 +12,7 @@ sealed class GuestSnapshotVerbs(string? url, string guest, string? id, bool asJs
 
     WholeGuestCall Call => field ??= new(Url, id, asJson, stop);
 
-    /// <summary>A guest without a record, or in a pool that is being upgraded, gets a snapshot of its disks only.</summary>
+    /// <summary>A guest without a record gets a snapshot of its disks only.</summary>
     /// <param name="on">The host of a guest that is not registered; null for this one.</param>
     public async Task<TaskReply> TakeAsync(GuestWork.Snapshot work, string? on)
     {
@@ -58,8 +58,7 @@ sealed class GuestSnapshotVerbs(string? url, string guest, string? id, bool asJs
         await Call.RunAsync("merging", request with { Disk = guest }), $"deleted snapshot '{request.Snapshot}' of guest '{guest}'");
 
     /// <summary>A node on local storage keeps no records.</summary>
-    static bool HasNoRecord(Refusal refusal) => refusal.Reason is GuestRequest.NotRegistered or GuestRequest.NotUpgraded
-        || refusal.IsUnknownRoute || refusal.Code == RefusalCode.Unsupported;
+    static bool HasNoRecord(Refusal refusal) => refusal.Reason == GuestRequest.NotRegistered || refusal.Code == RefusalCode.Unsupported;
 
     /// <summary>Whether the user has named one of several domains in which the guest has disks.</summary>
     async Task<bool> IsPartAsync()

@@ -28,7 +28,7 @@ static class LibvirtSetup
     /// <param name="directory">The directory that contains the disks' permanent paths.</param>
     public static async Task RunAsync(string pool, string directory, TextWriter output)
     {
-        if (!HasHook || MissesFailedStarts)
+        if (!HasHook || IsHookOutdated)
         {
             await InstallAsync("libvirt-hook", Hook, output);
             File.SetUnixFileMode(Hook, File.GetUnixFileMode(Hook) | UnixFileMode.UserExecute);
@@ -76,15 +76,11 @@ static class LibvirtSetup
         }
         List<Finding> found =
         [
-            IsHookOutdated ? Wrong("libvirt", $"{Hook} is outdated, and does not protect all guests. {Fix}") :
+            IsHookOutdated ? Wrong("libvirt", $"{Hook} is not the hook of this release, so it may not protect all guests. {Fix}") :
             HasHook ? Fine("libvirt", $"the hook is {Hook}") : Wrong("libvirt", $"{Hook} is missing or not executable. {Fix}"),
             File.Exists(DomainDisks.PoolDefinition) ? Fine("libvirt", $"the storage pool '{DomainDisks.LibvirtPool}' is defined")
                 : Fine("libvirt", "there is no storage pool for the disks' paths; 'spm libvirt setup' defines one"),
         ];
-        if (MissesFailedStarts && !IsHookOutdated)
-        {
-            found.Add(Note("libvirt", $"{Hook} is outdated, so a guest whose restart fails gets no second attempt. {Fix}"));
-        }
         if (!LibvirtDomain.IsInstalled || ProcessRunner.Find("virsh") is null)
         {
             found.Add(Wrong("libvirt",
@@ -114,11 +110,7 @@ static class LibvirtSetup
 
     public static bool HasHook => Domains.CommandContext.HasHook;
 
-    /// <summary>The hook of an earlier release ignores a registered guest's definition without pool disks.</summary>
-    static bool IsHookOutdated => Has(Hook, "ovirt-spm") && !Has(Hook, "/var/lib/spm/guests/");
-
-    /// <summary>With the hook of a release up to 1.3.0, a failed start counts as a stop of the guest.</summary>
-    static bool MissesFailedStarts => Has(Hook, "ovirt-spm") && !Has(Hook, ".starting");
+    static bool IsHookOutdated => Has(Hook, "ovirt-spm") && File.ReadAllText(Hook) != Packaged("libvirt-hook");
 
     /// <summary>Newer versions of libvirt include the whole directory; older ones only the local file.</summary>
     static bool IncludesRules => Has(Abstraction, "<abstractions/libvirt-qemu.d>") || Has(LocalRules, Include);
@@ -159,10 +151,14 @@ static class LibvirtSetup
     static async Task InstallAsync(string resource, string path, TextWriter output)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        await using var content = typeof(LibvirtSetup).Assembly.GetManifestResourceStream(resource)!;
-        await using var file = File.Create(path);
-        await content.CopyToAsync(file);
+        await File.WriteAllTextAsync(path, Packaged(resource));
         await output.WriteLineAsync($"installed {path}");
+    }
+
+    static string Packaged(string resource)
+    {
+        using var content = new StreamReader(typeof(LibvirtSetup).Assembly.GetManifestResourceStream(resource)!);
+        return content.ReadToEnd();
     }
 
     static async Task DefinePoolAsync(string pool, string directory)

@@ -23,11 +23,6 @@ sealed record BackupPlan(long Number, IReadOnlyList<StoredBackup> Chain, StoredB
         {
             return new(number, [], null, $"the chain has reached --full-every {fullEvery}");
         }
-        // Earlier releases follow a chain only within one alias.
-        if (newest.Manifest.Alias != disk.Alias)
-        {
-            return new(number, [], null, "the disk was renamed");
-        }
         if (verifies && await catalog.VerifyAsync(newest, stop) is { } damage)
         {
             return new(number, [], null, damage, IsDamaged: true);

@@ -205,13 +205,9 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
             await node.SetGuestAsync($"{guest.Uuid}", new() { Home = source });
             hasNotedHome = true;
         }
-        catch (Refusal failed) when (failed.Reason != GuestRequest.NotUpgraded && !failed.IsUnknownRoute)
+        catch (Refusal failed)
         {
             context.Warn($"--bring-back will not return guest '{guest.Name}': {failed.Message}");
-        }
-        catch (Refusal)
-        {
-            // A pool that is being upgraded stores no home.
         }
     }
 

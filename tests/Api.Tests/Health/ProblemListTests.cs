@@ -27,7 +27,7 @@ public sealed class ProblemListTests
         [ProblemCode.Maintenance] = new(Severity.Note, "h2", pool => pool[2].Maintenance = true, pool => pool[2].Maintenance = false),
         [ProblemCode.Clock] = new(Severity.Warning, "h2", pool => pool[2].ClockAhead = TimeSpan.FromMinutes(-1),
             pool => pool[2].ClockAhead = TimeSpan.FromSeconds(4)),
-        [ProblemCode.Versions] = new(Severity.Note, "h2", pool => pool[2].Build = "1.4.0", pool => pool[2].Build = "1.5.0"),
+        [ProblemCode.Versions] = new(Severity.Note, "h2", pool => pool[2].Build = "1.5.0", pool => pool[2].Build = "1.6.0"),
         [ProblemCode.SpaceForecast] = new(Severity.Note, null, pool => pool.Space = pool.Space with { SecondsToFull = 86400 },
             pool => pool.Space = pool.Space with { SecondsToFull = null }),
         [ProblemCode.BackupFailed] = new(Severity.Warning, "h2", pool => pool[2].Runs.Add(Run(pool) with { Error = "not mounted" }),

@@ -120,7 +120,7 @@ sealed class TestHost(int id)
 
     public string State { get; set; } = "live";
 
-    public string Build { get; set; } = "1.5.0";
+    public string Build { get; set; } = "1.6.0";
 
     public double Since { get; set; } = 600;
 

@@ -10,9 +10,10 @@ public sealed class VersionProblemTests
     [Theory]
     [InlineData("1.3.0+d099d389", 1, Severity.Critical)]
     [InlineData("nightly", 1, Severity.Critical)]
-    [InlineData("1.4.0+803280df", 1, Severity.Note)]
+    [InlineData("1.4.0+803280df", 1, Severity.Critical)]
     [InlineData("1.4.0+803280df", 2, Severity.Critical)]
-    [InlineData("1.6.0", 2, Severity.Note)]
+    [InlineData("1.5.0+0e951ce3", 1, Severity.Note)]
+    [InlineData("1.5.0+0e951ce3", 2, Severity.Note)]
     public async Task R41_a_running_node_that_is_too_old_for_the_pool_is_critical(string build, int version, string severity)
     {
         (pool[2].Build, pool.PoolVersion) = (build, version);

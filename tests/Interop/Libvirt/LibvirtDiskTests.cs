@@ -102,7 +102,9 @@ public sealed class LibvirtDiskTests
         var findings = (await b.TypeAsync("spm doctor")).Output;
         Assert.All(["qemu.d/spm is missing or not executable", "nor snapshots on a LUN", "unable to read the chains"],
             finding => Assert.Contains(finding, findings));
-        await b.DoAsync("spm libvirt setup; spm libvirt setup");
+        await b.DoAsync("spm libvirt setup; sed -i /starting/d /etc/libvirt/hooks/qemu.d/spm");
+        Assert.Contains("is not the hook of this release", (await b.TypeAsync("spm doctor")).Output);
+        await b.DoAsync("spm libvirt setup");
         Assert.Equal("2", await b.DoAsync("grep -rh '^[^#]' /etc/apparmor.d/local | wc -l"));
         Assert.DoesNotContain("Run 'spm libvirt setup'", (await b.TypeAsync("spm doctor")).Output);
         await b.KillAsync("node");

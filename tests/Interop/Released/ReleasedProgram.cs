@@ -6,7 +6,7 @@ namespace OvirtSpm.Interop.Released;
 /// <summary>The program of an earlier release, built from this clone's history and kept under <c>.build/releases</c>.</summary>
 static class ReleasedProgram
 {
-    public const string Previous = "803280df", BeforePrevious = "d099d389";
+    public const string Previous = "0e951ce3", BeforePrevious = "803280df";
 
     static readonly ConcurrentDictionary<string, Lazy<Task<string>>> built = [];
 

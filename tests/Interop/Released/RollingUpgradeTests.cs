@@ -19,7 +19,7 @@ public sealed class RollingUpgradeTests
     [InlineData("block", false)]
     [InlineData("file", true)]
     [InlineData("file", false)]
-    public async Task Nodes_are_upgraded_one_by_one_under_writing_guests_and_the_version_rises(string kind, bool isSpmFirst)
+    public async Task Nodes_are_upgraded_one_by_one_under_writing_guests(string kind, bool isSpmFirst)
     {
         DemoTools.Need("qemu-system-x86_64");
         await using var cluster = await CreateAsync(kind, await ReleasedProgram.OfAsync(ReleasedProgram.Previous));
@@ -39,7 +39,7 @@ public sealed class RollingUpgradeTests
         cluster.Program = CliSpm.Program;
         for (var step = 0; step < nodes.Length; step++)
         {
-            Assert.All(await VersionsAsync(nodes[..step]), version => Assert.Equal(1, version));
+            Assert.All(await VersionsAsync(nodes), version => Assert.Equal(2, version));
             var upgrading = UpgradeAsync(step);
             await Task.WhenAll(guests.Select(guest => guest.Data.WriteAsync(step * BlocksPerStep, BlocksPerStep, PaceAsync)));
             await upgrading;
@@ -55,7 +55,6 @@ public sealed class RollingUpgradeTests
             Task PaceAsync(long block) => Task.WhenAny(upgrading, Task.Delay(10));
         }
 
-        await NodeCluster.WaitAsync("the version rises", async () => (await VersionsAsync(nodes)).All(version => version == 2));
         foreach (var (data, qemu) in guests)
         {
             await data.FlushAsync();
@@ -72,12 +71,10 @@ public sealed class RollingUpgradeTests
         }
     }
 
-    [Theory(Explicit = true)]
-    [InlineData(ReleasedProgram.Previous)]
-    [InlineData(ReleasedProgram.BeforePrevious)]
-    public async Task R41_an_earlier_release_neither_joins_nor_repairs_a_domain_whose_version_has_risen(string commit)
+    [Fact(Explicit = true)]
+    public async Task R41_an_earlier_release_neither_joins_nor_repairs_a_domain_whose_version_has_risen()
     {
-        var earlier = await ReleasedProgram.OfAsync(commit);
+        var earlier = await ReleasedProgram.OfAsync(ReleasedProgram.BeforePrevious);
         await using var cluster = await CreateAsync("block", earlier);
         var node = await cluster.StartAsync(1);
         await node.EndAsync();
@@ -102,7 +99,7 @@ public sealed class RollingUpgradeTests
     }
 
     [Fact(Explicit = true)]
-    public async Task R41_a_node_waits_for_a_running_node_of_1_3_0_and_reports_one_that_returns()
+    public async Task R41_a_node_waits_for_a_running_node_of_1_4_0_and_reports_one_that_returns()
     {
         var tooOld = await ReleasedProgram.OfAsync(ReleasedProgram.BeforePrevious);
         await using var cluster = await CreateAsync("block", tooOld);
@@ -110,7 +107,7 @@ public sealed class RollingUpgradeTests
         cluster.Program = CliSpm.Program;
         var starting = cluster.StartAsync(2);
         await LivePool.WaitAsync("the node says why it waits", () => File.Exists(cluster.Run.Log("host2"))
-            && File.ReadAllText(cluster.Run.Log("host2")).Contains("Upgrade all hosts to 1.4.0 first", StringComparison.Ordinal));
+            && File.ReadAllText(cluster.Run.Log("host2")).Contains("Upgrade all hosts to 1.5.0 first", StringComparison.Ordinal));
         Assert.False(starting.IsCompleted);
 
         await old.EndAsync();
@@ -120,7 +117,7 @@ public sealed class RollingUpgradeTests
         await old.RestartAsync();
 
         await NodeCluster.WaitAsync("health is critical", async () => await CliSpm.RunAsync("health", "--url", node.Url) is
-            { ExitCode: 2 } health && health.Output.Contains("'host1' runs 1.3.0", StringComparison.Ordinal));
+            { ExitCode: 2 } health && health.Output.Contains("'host1' runs 1.4.0", StringComparison.Ordinal));
     }
 
     static Task<int?[]> VersionsAsync(IEnumerable<TestNode> nodes) =>

@@ -12,7 +12,6 @@ public sealed class ThirdReleaseTests() : ReleasedDataTests("76d3736")
     {
         var domain = await SharedAsync(kind);
         var rules = (await SpmAsync(domain, "domain", "info")).GetProperty("space");
-        Assert.True(rules.GetProperty("refusesShortPrefixes").GetBoolean());
         Assert.Equal(16L << 40, rules.GetProperty("maxDiskBytes").GetInt64());
         if (kind == "lun")
         {

@@ -87,7 +87,7 @@ internal sealed class PoolHost
     public bool SparesDeposed { get; set; }
 
     /// <summary>R41: the version that its next start writes into its host record.</summary>
-    public string Release { get; set; } = "1.5.0";
+    public string Release { get; set; } = "1.6.0";
 
     /// <summary>R41: whether its main domain has the newest pool version.</summary>
     public bool HasMainRisen { get; set; } = true;

@@ -5,7 +5,7 @@ using static OvirtSpm.Simulation.Pool.FailoverScenario;
 
 namespace OvirtSpm.Simulation.Pool;
 
-/// <summary>R41 in a pool that 1.4.0 has created. All hosts run the present code, and differ in the release that they record.</summary>
+/// <summary>R41 in a pool of version 1. All hosts run the present code, and differ in the release that they record.</summary>
 public sealed class PoolVersionTests
 {
     private static readonly TimeSpan Minutes = Seconds(300);
@@ -18,7 +18,7 @@ public sealed class PoolVersionTests
         (world.Domain.Superblock with { Version = 1 }).Format(sector);
         world.Disk.Bytes.Write(world.Places.Spm + SpmLayout.SuperblockOffsetBytes, sector);
         world.Disk.Bytes.Write(world.Places.Spm + SpmLayout.SuperblockCopyOffsetBytes, sector);
-        Array.ForEach(world.Hosts, host => host.Release = "1.4.0");
+        Array.ForEach(world.Hosts, host => (host.Release, host.HasMainRisen) = ("1.5.0", false));
     }
 
     private PoolHost Last => world.Hosts[^1];
@@ -28,16 +28,16 @@ public sealed class PoolVersionTests
     [Fact]
     public void R41_the_version_rises_with_the_last_upgrade_and_running_nodes_notice_it()
     {
-        Settle();
-        foreach (var host in world.Hosts)
-        {
-            world.RunFor(Minutes);
-            Assert.Equal((1, 1), Stored);
-            Restart(host, "1.5.0");
-            world.RunUntil(_ => HasJoined(host), Seconds(25), "the join beside the previous release");
-        }
+        LeaveStoppedMember("1.4.0");
+        Restart(world.Hosts[0], "1.6.0");
+        world.RunUntil(_ => HasJoined(world.Hosts[0]), Seconds(25), "the join beside the previous release");
+        world.RunFor(Minutes);
+        Assert.Equal((1, 1), Stored);
 
-        world.RunUntil(w => w.Hosts.All(host => host.Node!.Membership.Version.HasRisen), Seconds(15), "the rise");
+        Last.Release = "1.6.0";
+        Last.Start();
+
+        world.RunUntil(w => w.Hosts.All(host => HasJoined(host) && host.Node!.Membership.Version.Current == 2), Seconds(40), "the rise");
         Assert.Equal((2, 2), Stored);
     }
 
@@ -46,13 +46,10 @@ public sealed class PoolVersionTests
     [InlineData("1.2.0")]
     public void R41_a_stopped_member_only_holds_the_version_back_until_it_is_forgotten(string release)
     {
-        Settle();
-        Restart(Last, release);
-        Settle();
-        StopForGood(Last);
+        LeaveStoppedMember(release);
         foreach (var host in world.Hosts[..^1])
         {
-            Restart(host, "1.5.0");
+            Restart(host, "1.6.0");
             world.RunUntil(_ => HasJoined(host), Seconds(25), "the join beside a stopped member");
         }
 
@@ -63,7 +60,7 @@ public sealed class PoolVersionTests
     }
 
     [Theory]
-    [InlineData("1.3.0")]
+    [InlineData("1.4.0")]
     [InlineData("unknown")]
     public void R41_a_node_waits_without_its_host_id_while_an_older_node_runs(string release)
     {
@@ -71,13 +68,13 @@ public sealed class PoolVersionTests
         Restart(Last, release);
         Settle();
         var first = world.Hosts[0];
-        Restart(first, "1.5.0");
+        Restart(first, "1.6.0");
 
         world.RunFor(Minutes);
         Assert.Equal(0ul, first.Node!.Membership.Generation);
         Assert.Contains($"'host{Last.Id}' runs {release}", first.Node.Gate.Problem);
 
-        Restart(Last, "1.4.0");
+        Restart(Last, "1.5.0");
         world.RunUntil(_ => HasJoined(first), Seconds(25), "the join after the old node's upgrade");
         Assert.Null(first.Node.Gate.Problem);
     }
@@ -86,10 +83,10 @@ public sealed class PoolVersionTests
     public void R41_an_older_node_that_was_killed_delays_a_start_by_one_renewal()
     {
         Settle();
-        Restart(Last, "1.3.0");
+        Restart(Last, "1.4.0");
         Settle();
         Last.Reset();
-        Restart(world.Hosts[0], "1.5.0");
+        Restart(world.Hosts[0], "1.6.0");
 
         var limit = LeaseTiming.CloneWatchTime(world.Timing.IoTimeout) + world.Timing.JoinFree + Seconds(5);
         world.RunUntil(_ => HasJoined(world.Hosts[0]), limit, "the join beside a dead old node");
@@ -101,9 +98,9 @@ public sealed class PoolVersionTests
         Settle();
         var first = world.Hosts[0];
         StopForGood(first);
-        Restart(Last, "1.3.0");
+        Restart(Last, "1.4.0");
         world.RunFor(Seconds(3));
-        first.Release = "1.5.0";
+        first.Release = "1.6.0";
         first.Start();
 
         world.RunFor(Minutes);
@@ -116,7 +113,6 @@ public sealed class PoolVersionTests
     [Fact]
     public void R41_a_further_domain_rises_only_after_the_main_one()
     {
-        Array.ForEach(world.Hosts, host => (host.Release, host.HasMainRisen) = ("1.5.0", false));
         Settle();
         world.RunFor(Minutes);
         Assert.Equal((1, 1), Stored);
@@ -128,6 +124,15 @@ public sealed class PoolVersionTests
     private static bool HasJoined(PoolHost host) => host.IsUp && host.Node is { SpmRole: not null, Membership.IsValid: true };
 
     private void Settle() => world.RunUntil(w => IsFull(w) && w.Hosts.All(HasJoined), Minutes, "a pool of all hosts");
+
+    private void LeaveStoppedMember(string release)
+    {
+        Settle();
+        Restart(Last, release);
+        Settle();
+        StopForGood(Last);
+        Array.ForEach(world.Hosts, host => host.HasMainRisen = true);
+    }
 
     /// <summary>The reset keeps the supervisor from starting the node again.</summary>
     private void StopForGood(PoolHost host)

@@ -362,6 +362,21 @@ public sealed class GuestBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_renamed_disk_continues_its_chain_which_is_kept_and_restored()
+    {
+        var guest = await world.AddGuestAsync("vm", 0);
+        await world.BackUpAsync(world.Nightly("mon"));
+        await world.Nodes[0].AskAsync(new VolumeChange.Rename("shop") { Volume = "vm-0" });
+        await world.WriteAsync(guest);
+
+        await world.BackUpAsync(world.Nightly("tue") with { Keep = 1 });
+
+        Assert.Equal(["vm-0", "shop"], world.Catalog.ChainOf(world.Catalog.All[0]).Select(one => one.Manifest.Alias));
+        await world.RestoreAsync("vm", "copy");
+        Assert.Equal(await world.ReadAsync("vm"), await world.ReadAsync("copy"));
+    }
+
+    [Fact]
     public async Task A_renamed_disk_keeps_its_series_and_its_metric_until_it_is_excluded()
     {
         await world.AddGuestAsync("vm", 0);
@@ -373,9 +388,9 @@ public sealed class GuestBackupTests : IAsyncLifetime
         await world.BackUpAsync(world.Nightly("mon"));
         await node.AskAsync(new VolumeChange.Rename("shop") { Volume = "vm-0" });
 
-        var outcome = await world.TryBackUpAsync(world.Nightly("tue") with { Keep = 1 });
+        var outcome = await world.TryBackUpAsync(world.Nightly("tue") with { Keep = 1, FullEvery = 1 });
 
-        Assert.Equal("the disk was renamed", Assert.Single(outcome.Written).Reason);
+        Assert.Single(outcome.Written);
         Assert.Equal((false, "shop"), (Directory.Exists($"{world.Backups}/mon"), await MeasuredAsync()));
         await world.BackUpAsync(world.Nightly("wed") with { Excluded = ["sh*"] });
         Assert.Equal((false, ""), (Directory.Exists($"{world.Backups}/wed"), await MeasuredAsync()));

@@ -19,7 +19,6 @@ const whyBlocked = ({ record }) => ['moving', 'damaged'].includes(record?.state)
 const whyLost = (guest) => guest.disks.map(whyHeld).find(Boolean);
 const whyBusy = (guest) => whyNoSpm() || whyLost(guest) || (guest.task && `A task is running on it: ${progressOf(guest.task)}.`);
 const whyIncomplete = (guest) => guest.lacksDisk && 'One of its disks is in no domain that this host can reach.';
-const whyUpgrading = () => pool.node.isUpgrading && 'All hosts of the pool must be upgraded first.';
 
 // An operator can start a guest only where the pool would restart it.
 function whyNoHost() {
@@ -37,14 +36,14 @@ export function actionsOfGuest(guest) {
     guest.record && !runs(guest) && action('Start', () => start(guest), 'Start it on its host, or on the one with most free memory',
       unknown, whyBlocked(guest), whyLost(guest), whyIncomplete(guest), whyNoHost()),
     !isOff && action('Stop', () => stop(guest), 'Shut it down, and keep it off', unknown, whyBlocked(guest)),
-    action('Snapshot', () => takeSnapshot(guest), 'Keep its current state', lost, stuck, guest.record && whyUpgrading(),
+    action('Snapshot', () => takeSnapshot(guest), 'Keep its current state', lost, stuck,
       !guest.record && !guest.disks.length && 'It has no disk in this domain.'),
     ...(may('admin') ? [
-      action('Clone', () => clone(guest), 'Copy it to a new guest', unknown, stuck, whyRunning(guest), whyUpgrading()),
+      action('Clone', () => clone(guest), 'Copy it to a new guest', unknown, stuck, whyRunning(guest)),
       action(isMarked ? 'Restart off' : 'Restart on', () => mark(guest),
         `${isMarked ? 'Leave it off' : 'Restart it'} after a crash or a failure of its host`, unknown, whyBlocked(guest)),
       action('Migrate', () => showMigration(guest), 'Show the command', unknown, !runs(guest) && 'It is not running.'),
-      action('Delete', () => remove(guest), 'Remove it from the pool', unknown, whyBusy(guest), whyRunning(guest), whyUpgrading()),
+      action('Delete', () => remove(guest), 'Remove it from the pool', unknown, whyBusy(guest), whyRunning(guest)),
     ] : []),
   ];
 }
@@ -53,10 +52,10 @@ export function actionsOfSnapshot(guest, snapshot) {
   if (!may('operator')) return [];
   return [
     may('admin') && action('Revert', () => revert(guest, snapshot), 'Return the guest to this state', whyBusy(guest), whyRunning(guest),
-      snapshot.state === 'incomplete' && 'Some of its disks lack this snapshot.', whyUpgrading(),
+      snapshot.state === 'incomplete' && 'Some of its disks lack this snapshot.',
       ...guest.disks.filter(({ name }) => snapshot.disks.includes(name)).map(whyProtected)),
     action('Delete', () => removeSnapshot(guest, snapshot), 'Remove the snapshot, and keep the guest as it is', whyBusy(guest),
-      whyBlocked(guest), whyUpgrading()),
+      whyBlocked(guest)),
   ];
 }
 

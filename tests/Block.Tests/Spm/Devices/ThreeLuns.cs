@@ -46,8 +46,7 @@ sealed class ThreeLuns(MemoryLun[] luns)
         var first = Host?.Lun ?? luns[0].OpenAgain();
         var host = Host = await TestHost.JoinAsync(first, 2, kernel, all: Host?.Domain.Lun ?? Open(first));
         await host.Membership.PublishMemberAsync(sequence => new MemberRecord(
-            host.Domain.Superblock.Pool, 2, host.Membership.Generation, sequence, Guid.Empty, new string('A', 64), "", 0,
-            FollowsStorageChanges: true));
+            host.Domain.Superblock.Pool, 2, host.Membership.Generation, sequence, Guid.Empty, new string('A', 64), "", 0));
         return host;
     }
 

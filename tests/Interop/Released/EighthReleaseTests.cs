@@ -1,0 +1,3 @@
+namespace OvirtSpm.Interop.Released;
+
+public sealed class EighthReleaseTests() : NumberedReleaseTests("0e951ce3");
