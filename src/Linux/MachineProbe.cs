@@ -1,4 +1,6 @@
+using System.Net;
 using System.Net.Sockets;
+using OvirtSpm.Coordination.Hosts;
 
 namespace OvirtSpm.Linux;
 
@@ -8,28 +10,76 @@ static class MachineProbe
     /// <summary>Long enough for two retransmissions of a lost SYN.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(3.5);
 
-    /// <summary>A refused connection is an answer.</summary>
-    public static async Task<bool> AnswersAsync(string url)
+    public static Task<HostSign> ProbeAsync(string url) => ProbeAsync(url, Dns.GetHostAddressesAsync);
+
+    internal static async Task<HostSign> ProbeAsync(string url, Func<string, Task<IPAddress[]>> resolve)
+    {
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri))
+        {
+            return HostSign.Unknown;
+        }
+        var addresses = await ResolveAsync(uri.IdnHost, resolve);
+        // All addresses are tried at once, so that one without a route or an answer does not hide another.
+        using var limit = new CancellationTokenSource(Limit);
+        var connections = addresses.Select(address => ConnectAsync(address, uri.Port, limit.Token)).ToList();
+        var sign = HostSign.Unknown;
+        await foreach (var connection in Task.WhenEach(connections))
+        {
+            var result = await connection;
+            if (result == HostSign.Answers)
+            {
+                await limit.CancelAsync();
+                return result;
+            }
+            if (result == HostSign.Silent)
+            {
+                sign = result;
+            }
+        }
+        return sign;
+    }
+
+    internal static HostSign SignOf(SocketError error) => error switch
+    {
+        // A connection is reset only after it was accepted.
+        SocketError.ConnectionRefused or SocketError.ConnectionReset => HostSign.Answers,
+        SocketError.HostUnreachable or SocketError.HostDown or SocketError.TimedOut => HostSign.Silent,
+        // "Network unreachable" comes from a router that has lost the host, and also from a failure of this host's own network.
+        _ => HostSign.Unknown,
+    };
+
+    /// <summary>This has its own time limit, because the silence of a name server is not that of the host.</summary>
+    static async Task<IPAddress[]> ResolveAsync(string name, Func<string, Task<IPAddress[]>> resolve)
+    {
+        if (IPAddress.TryParse(name, out var address))
+        {
+            return [address];
+        }
+        try
+        {
+            return await resolve(name).WaitAsync(Limit);
+        }
+        catch (Exception failed) when (failed is SocketException or TimeoutException or ArgumentException)
+        {
+            return [];
+        }
+    }
+
+    static async Task<HostSign> ConnectAsync(IPAddress address, int port, CancellationToken limit)
     {
         try
         {
-            var address = new Uri(url);
-            using var client = new TcpClient();
-            using var limit = new CancellationTokenSource(Limit);
-            await client.ConnectAsync(address.IdnHost, address.Port, limit.Token);
-            return true;
+            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            await socket.ConnectAsync(address, port, limit);
+            return HostSign.Answers;
         }
         catch (OperationCanceledException)
         {
-            return false;
+            return HostSign.Silent;
         }
-        catch (Exception failed) when (failed is SocketException or UriFormatException)
+        catch (SocketException failed)
         {
-            // A name that does not resolve, or a failure of this host's own network, is no evidence against the other one.
-            return failed is not SocketException
-            {
-                SocketErrorCode: SocketError.HostUnreachable or SocketError.HostDown or SocketError.TimedOut,
-            };
+            return SignOf(failed.SocketErrorCode);
         }
     }
 }

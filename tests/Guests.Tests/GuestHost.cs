@@ -92,7 +92,17 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     /// <summary>Every request to the LUN fails.</summary>
     public bool HasLostStorage { get; set; }
 
-    public bool Answers => HasPower && !IsCutOff;
+    /// <summary>A probe of the machine gets "network unreachable".</summary>
+    public bool HasNoRoute { get; set; }
+
+    public bool Answers => Sign == HostSign.Answers;
+
+    public HostSign Sign => this switch
+    {
+        { HasNoRoute: true } => HostSign.Unknown,
+        { HasPower: true, IsCutOff: false } => HostSign.Answers,
+        _ => HostSign.Silent,
+    };
 
     public bool IsStopped { get; private set; }
 
@@ -379,7 +389,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             Query = (_, step, _) => Task.FromResult(OtherDomain!(step)),
         };
         var restarts = new RestartHost(
-            ReceivesGuests, () => (MemoryBytes, HugeBytes), url => Task.FromResult(PeerAt(url).Answers), need => Has(need),
+            ReceivesGuests, () => (MemoryBytes, HugeBytes), url => Task.FromResult(PeerAt(url).Sign), need => Has(need),
             () => IsStopping);
         var libvirt = new LibvirtGuests(
             Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, others, Folder, restarts));

@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Storage.Block.Power;
 
@@ -21,9 +22,8 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
 
     public Task<HostSign> ProbeAsync(HostRecord host) => Task.FromResult(Find(host) switch
     {
-        { Answers: false } => HostSign.Silent,
-        { HasLostStorage: true } => HostSign.HasLostStorage,
-        _ => HostSign.Answers,
+        { Answers: true, HasLostStorage: true } => HostSign.HasLostStorage,
+        var machine => machine.Sign,
     });
 
     public bool IsConfigured => true;

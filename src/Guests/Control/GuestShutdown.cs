@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
@@ -103,7 +104,20 @@ sealed class GuestShutdown(
     async Task<HostStanding?> FindHostAsync(RegisteredGuest guest) =>
         (await silence.ReadAsync()).Hosts.Where(member => member.Name == guest.Valid.Host).MinBy(member => member.Presence);
 
-    async Task<bool> IsOffAsync(HostStanding member) => member.Presence != Presence.Renewing && !await machine.AnswersAsync(member.Url);
+    async Task<bool> IsOffAsync(HostStanding member)
+    {
+        if (member.Presence == Presence.Renewing)
+        {
+            return false;
+        }
+        var sign = await machine.ProbeAsync(member.Url);
+        if (sign == HostSign.Unknown)
+        {
+            // R38: only the storage has evidence then, and a node that was merely stopped has left its guests running.
+            return member.Presence == Presence.Silent || await silence.IsGoneAsync(member);
+        }
+        return sign == HostSign.Silent;
+    }
 
     /// <summary>The destination of a migration has the disks a few seconds before the record names it.</summary>
     async Task<bool> IsWrittenElsewhereAsync(RegisteredGuest guest, HostStanding asked)

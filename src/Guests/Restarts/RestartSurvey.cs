@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 
@@ -46,7 +47,7 @@ sealed class RestartSurvey(
                 return await WithRoomAsync(member);
             }
             var (renewing, gone) = await elsewhere;
-            var showsLife = !member.IsOff && (renewing.Contains(member.Name) || await machine.AnswersAsync(member.Url));
+            var showsLife = !member.IsOff && (renewing.Contains(member.Name) || await machine.ProbeAsync(member.Url) == HostSign.Answers);
             var isGone = await silence.IsGoneAsync(member) || !showsLife && gone.Contains(member.Name);
             return member with { ShowsLife = showsLife, IsGone = isGone };
         }

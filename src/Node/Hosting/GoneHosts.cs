@@ -6,7 +6,7 @@ namespace OvirtSpm.Node.Hosting;
 /// <summary>R61: aborts the connections to a host that the storage shows to be gone, and that does not answer a probe.</summary>
 /// <remarks>Neither sign suffices: a former SPM completes its requests, and a long transfer outlasts a hiccup of the network.</remarks>
 sealed class GoneHosts(
-    Membership membership, Func<LeaderRoute> leader, ILiveVolumes volumes, Func<string, Task<bool>> answers, TimeProvider clock)
+    Membership membership, Func<LeaderRoute> leader, ILiveVolumes volumes, Func<string, Task<HostSign>> probe, TimeProvider clock)
 {
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), ProbeAgain = TimeSpan.FromSeconds(5);
 
@@ -28,7 +28,8 @@ sealed class GoneHosts(
             if (membership.Keeper?.Hosts.Find(id) is { } view && membership.RecordOf(id, view.Generation) is { Url: [_, ..] } record
                 && (id == deposed || (IsDue(id) && SeemsGone(view, record))))
             {
-                probes[id] = (AbortUnlessAnsweredAsync(record.Url).NoteDefects("probing a lost host"), clock.GetTimestamp());
+                var probing = AbortUnlessAnsweredAsync(record.Url, SeemsGone(view, record));
+                probes[id] = (probing.NoteDefects("probing a lost host"), clock.GetTimestamp());
             }
         }
         return Task.CompletedTask;
@@ -53,9 +54,11 @@ sealed class GoneHosts(
         || view.UnchangedFor > LeaseTiming.CloneWatchTime(membership.Timing.IoTimeout) || volumes.Claims.IsOff(view.Id)
         || volumes.IsFenced(record);
 
-    async Task AbortUnlessAnsweredAsync(string url)
+    async Task AbortUnlessAnsweredAsync(string url, bool seemsGone)
     {
-        if (!await answers(url))
+        var sign = await probe(url);
+        // A former SPM whose name does not resolve may still complete its requests over the connections that it has.
+        if (sign == HostSign.Silent || sign == HostSign.Unknown && seemsGone)
         {
             OpenConnections.Abort(url);
         }

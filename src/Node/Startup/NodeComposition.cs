@@ -80,7 +80,7 @@ static class NodeComposition
                 () => membership.Keeper?.Deadline.Holds() == true, ThisHost.BootClock),
         };
         PeriodicService[] sleep = sleepWatch is null ? [] : [sleepWatch.RunAsync];
-        var gone = new GoneHosts(membership, leader.Route, parts.Volumes.Layers, MachineProbe.AnswersAsync, ThisHost.BootClock);
+        var gone = new GoneHosts(membership, leader.Route, parts.Volumes.Layers, MachineProbe.ProbeAsync, ThisHost.BootClock);
         return (node, service, parts,
             [.. parts.Background, .. sleep, gone.RunAsync, (loops, stop) => peers.RunAsync(service, loops, stop), authority.RunAsync]);
     }
@@ -118,7 +118,7 @@ static class NodeComposition
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
         var others = new OtherDomains(options.OtherNodes, ThisHost.BootClock);
         var restarts = new RestartHost(
-            options.RestartGuests, ThisHost.MemoryBytes, MachineProbe.AnswersAsync, VirshResources.HasAsync, NodeUnit.IsHostStopping);
+            options.RestartGuests, ThisHost.MemoryBytes, MachineProbe.ProbeAsync, VirshResources.HasAsync, NodeUnit.IsHostStopping);
         var libvirt = new LibvirtGuests(
             attachments, disks, poolDisks, saved, new GuestDefinitions(attachments, poolDisks, saved, others, folder, restarts));
         node.BeforeVolumesClose = tasks.PauseJobsAsync;

@@ -1,3 +1,4 @@
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Linux;
 using OvirtSpm.Workflows.Hosts;
 
@@ -57,7 +58,7 @@ static class FenceCheck
         try
         {
             return (await node.HostsAsync()).FirstOrDefault(host => host.Name == name) is { State: "live", Url: [_, ..] url }
-                && await MachineProbe.AnswersAsync(url);
+                && await MachineProbe.ProbeAsync(url) == HostSign.Answers;
         }
         catch (Refusal)
         {

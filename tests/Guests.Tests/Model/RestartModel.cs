@@ -140,7 +140,7 @@ sealed class RestartModel : IDisposable
     }
 
     /// <summary>Allows for a request that waits for minutes.</summary>
-    T Await<T>(GuestHost host, Func<NodeService, Task<T>> request)
+    public T Await<T>(GuestHost host, Func<NodeService, Task<T>> request)
     {
         var reply = host.CallAsync(request);
         World.Scheduler.Run(World.Scheduler.Now + TimeSpan.FromMinutes(5), () => reply.IsCompleted);

@@ -17,7 +17,7 @@ static class RestartMutants
         new("restart-start-fences", "H20: the start of a restart fences like any other",
             Project, "Libvirt/GuestStart.cs", "isRestart ? DiskClaims.Suspend() : null", "(IDisposable?)null"),
         new("life-ignored", "H20: a silent host that answers counts as down",
-            Project, "Restarts/RestartSurvey.cs", " || await machine.AnswersAsync(member.Url)", " && machine.Receives"),
+            Project, "Restarts/RestartSurvey.cs", " || await machine.ProbeAsync(member.Url) == HostSign.Answers", " && machine.Receives"),
         new("booting-host-fenced", "H21: a host that has not been seen gets no time to boot",
             Project, "Restarts/RestartPlan.cs", "&& site.SteadyFor < BootTime", "&& site.SteadyFor < TimeSpan.Zero"),
         new("majority-fenced", "H22: hosts with power are fenced although most are silent",

@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination;
+using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Storage.Block.Power;
 

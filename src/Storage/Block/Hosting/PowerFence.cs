@@ -33,9 +33,10 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 
     public async Task<HostSign> ProbeAsync(HostRecord host)
     {
-        if (!await MachineProbe.AnswersAsync(host.Url))
+        var sign = await MachineProbe.ProbeAsync(host.Url);
+        if (sign != HostSign.Answers)
         {
-            return HostSign.Silent;
+            return sign;
         }
         try
         {

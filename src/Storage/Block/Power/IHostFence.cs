@@ -1,17 +1,5 @@
 namespace OvirtSpm.Storage.Block.Power;
 
-/// <summary>The result of probing a host's network address.</summary>
-enum HostSign
-{
-    Silent,
-
-    /// <summary>The host's node replies, but does not hold its host id.</summary>
-    HasLostStorage,
-
-    /// <summary>The host responds in any other way, including by refusing the connection.</summary>
-    Answers,
-}
-
 /// <summary>Reliably cuts a host off from the storage.</summary>
 interface IHostFence
 {

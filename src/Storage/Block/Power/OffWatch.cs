@@ -186,7 +186,7 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
             return;
         }
         host.Probing = null;
-        if (await probe.Sign == HostSign.Silent)
+        if (await probe.Sign is HostSign.Silent or HostSign.Unknown)
         {
             probe.For.IsUnreachable = true;
         }

@@ -36,7 +36,7 @@ sealed class StoppedHosts(PoolDomain domain, Membership membership, IHostFence p
             empty.Add((view.Id, view.Generation));
         }
         var signs = await Task.WhenAll(stopped.Select(power.ProbeAsync));
-        Warnings = [.. stopped.Where((_, at) => signs[at] == HostSign.Silent).Select(Warning)];
+        Warnings = [.. stopped.Where((_, at) => signs[at] is HostSign.Silent or HostSign.Unknown).Select(Warning)];
     }
 
     static WarningReply Warning(HostRecord host) => new(WarningReply.Bad, $"'{host.Name}' has disks in use, its node is stopped, and its "

@@ -78,7 +78,13 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             if (!request.Force)
             {
                 // R38: the host may have returned while an agent took its time, so this check comes last.
-                await RefuseUnlessSilentAsync(host, power, found.WasOff);
+                var sign = await RefuseIfAliveAsync(host, power, found.WasOff);
+                if (sign == HostSign.Unknown && !found.WasOff)
+                {
+                    throw Refusal.Conflict($"{host} is not fenced: it is on, and its guests may be running. The SPM has no route to "
+                        + $"{membership.Identity.Show(record.Url)}, or cannot resolve that name. Repair the network, or reset that host "
+                        + $"with 'spm host fence {Shell.Word(host.Name)}'.");
+                }
             }
             return await AttemptAsync(host, power, found);
         }
@@ -144,7 +150,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             if (!isForced)
             {
                 // The agent's error matters only once the host would have been fenced.
-                await RefuseUnlessSilentAsync(host, fence, isOff: false);
+                await RefuseIfAliveAsync(host, fence, isOff: false);
             }
             // These tries have no limit, so only the first becomes an event.
             if (isForced || !unreachable.TryGetValue(host.Id, out var generation) || generation != host.View.Generation)
@@ -173,10 +179,11 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     }
 
     /// <summary>R38: fails unless the host id has expired and the host is unreachable or has lost its storage.</summary>
-    async Task RefuseUnlessSilentAsync(KnownHost host, IHostFence fence, bool isOff)
+    async Task<HostSign> RefuseIfAliveAsync(KnownHost host, IHostFence fence, bool isOff)
     {
         RefuseUnlessExpired(host, isOff);
-        if (await fence.ProbeAsync(host.Record!) == HostSign.Answers)
+        var sign = await fence.ProbeAsync(host.Record!);
+        if (sign == HostSign.Answers)
         {
             throw Refusal.Conflict($"{host} is not fenced: its machine answers at {membership.Identity.Show(host.Record!.Url)}, "
                 + "so its guests may be running.");
@@ -185,6 +192,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             throw Refusal.Conflict($"{host} is not fenced: it has rejoined.");
         }
+        return sign;
     }
 
     /// <summary>R59: switches nothing, and counts no attempt.</summary>
@@ -284,7 +292,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             ? Now - host.View.Since : TimeSpan.Zero;
         var pause = Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
         await Task.WhenAll(pause, AwaitLastWritesAsync(host));
-        var sign = await fence.ProbeAsync(host.Record!) != HostSign.Silent
+        var sign = await fence.ProbeAsync(host.Record!) is HostSign.Answers or HostSign.HasLostStorage
             ? $"its machine still answers at {membership.Identity.Show(host.Record!.Url)}"
             : before is null || await keeper.PeekAsync(host.Id) != before ? "its host id has changed since, or cannot be read" : null;
         if (sign is not null)
