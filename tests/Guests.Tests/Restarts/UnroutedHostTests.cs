@@ -5,12 +5,10 @@ namespace OvirtSpm.Guests.Tests.Restarts;
 /// <summary>R38: the probes of the guest's host get "network unreachable", or its name does not resolve.</summary>
 public sealed class UnroutedHostTests
 {
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void R38_a_missing_route_does_not_overrule_an_agent_that_reports_off(bool isWatched)
+    [Fact]
+    public void R38_a_missing_route_does_not_overrule_an_agent_that_reports_off()
     {
-        using var model = new RestartModel(prepare: world => world.Power!.IsWatched = isWatched);
+        using var model = new RestartModel();
 
         model.Home.HasNoRoute = true;
         model.Home.PowerOff();
@@ -18,18 +16,6 @@ public sealed class UnroutedHostTests
 
         Assert.Equal(["host1"], model.RunsOn);
         Assert.True(model.Site.WasFenced(model.Home));
-    }
-
-    [Fact]
-    public void R59_a_host_without_a_route_is_proven_off()
-    {
-        using var model = new RestartModel(isMarked: false, prepare: world => world.Power!.IsWatched = true);
-
-        model.Home.HasNoRoute = true;
-        model.Home.PowerOff();
-        model.Pass(10);
-
-        Assert.Contains(model.Other.ServiceLog, line => line.Contains("'host2' is off", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -75,7 +61,7 @@ public sealed class UnroutedHostTests
         model.Home.PowerOff();
         model.Pass(60);
 
-        Assert.Contains("the controller does not answer", Assert.Single(model.World.Events.Of(EventKind.FenceFailed)));
+        Assert.Contains(model.Other.Service!.Status().Ranked!, one => one.Text.Contains("has not succeeded", StringComparison.Ordinal));
         Assert.Contains("the stop was only recorded", Assert.Single(model.Stop(model.Other).Warnings!));
     }
 

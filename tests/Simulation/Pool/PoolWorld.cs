@@ -100,6 +100,9 @@ internal sealed class PoolWorld : SimWorld
     /// <summary>The agent reports every host as on, as it does for one that hangs.</summary>
     public bool HidesPowerState { get; set; }
 
+    /// <summary>A probe that no host answers ends with "network unreachable", as behind a router.</summary>
+    public bool IsRouted { get; set; }
+
     public TimeSpan AgentAnswersAfter { get; set; }
 
     /// <summary>Set by a scenario: called when an agent's action "off" ends.</summary>

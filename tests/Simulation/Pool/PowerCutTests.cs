@@ -59,6 +59,20 @@ public sealed class PowerCutTests
         Assert.InRange(DemandFor(Seconds(20))!.Value, Settling, Seconds(14));
     }
 
+    [Fact]
+    public void R59_a_host_without_a_route_is_proven_off_only_once_it_has_lost_its_power()
+    {
+        Settle(seed: 1);
+        world.IsRouted = true;
+        Isolate();
+        Assert.Null(DemandFor(Seconds(20)));
+
+        victim.Reset();
+
+        Assert.NotNull(DemandFor(Seconds(20)));
+        Assert.Empty(world.AgentActions);
+    }
+
     [Theory, MemberData(nameof(Seeds))]
     [Trait("sweep", "sim")]
     public void R58_a_stall_of_the_array_restarts_the_count(ulong seed)

@@ -37,9 +37,10 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
     public Task<HostSign> ProbeAsync(HostRecord host)
     {
         var target = world.Hosts[host.Host - 1];
+        var unanswered = world.IsRouted ? HostSign.Unknown : HostSign.Silent;
         // A lie about a host that gives no sign at all cannot be detected.
         var sign = liedAbout.Remove(host.Host) ? HostSign.Answers
-            : target.IsOff || !world.Network.Answers(owner.Id, target.Id) ? HostSign.Silent
+            : target.IsOff || !world.Network.Answers(owner.Id, target.Id) ? unanswered
             : !target.IsFrozen && target.Node?.Membership is { Generation: > 0, IsValid: false } ? HostSign.HasLostStorage
             : HostSign.Answers;
         _ = sign == HostSign.Answers ? answering.Add(host.Host) : answering.Remove(host.Host);
