@@ -11,7 +11,7 @@ static class Advice
     /// </remarks>
     /// <param name="file">The snapshot's file; null if it is unknown.</param>
     public static string MergeExternalSnapshot(string? guest, string? file) =>
-        $"'virsh blockcommit {Shell.Word(guest ?? "GUEST")} {Shell.Word(file ?? "SNAPSHOT-FILE")} --active --shallow --pivot --delete'";
+        $"'virsh blockcommit {Shell.Domain(guest ?? "GUEST")} {Shell.Word(file ?? "SNAPSHOT-FILE")} --active --shallow --pivot --delete'";
 
     /// <summary>The same for a stopped guest. qemu-img commits into the image directly below.</summary>
     public static string CommitFile(string file) => $"'qemu-img commit -f qcow2 {Shell.Word(file)}'";
@@ -22,13 +22,13 @@ static class Advice
     public static string MakePersistent(Guid uuid) => $"'virsh dumpxml {uuid} --security-info | virsh define /dev/stdin'";
 
     /// <remarks>Without these options, libvirt refuses a guest with an NVRAM, and deletes the state of a TPM.</remarks>
-    public static string Undefine(string guest) => $"'virsh undefine {Shell.Word(guest)} --keep-nvram --keep-tpm'";
+    public static string Undefine(string guest) => $"'virsh undefine {Shell.Domain(guest)} --keep-nvram --keep-tpm'";
 
-    public static string DiscardSavedMemory(string guest) => $"'virsh managedsave-remove {Shell.Word(guest)}'";
+    public static string DiscardSavedMemory(string guest) => $"'virsh managedsave-remove {Shell.Domain(guest)}'";
 
     /// <remarks>Without --config, virsh fails for a stopped guest.</remarks>
     public static string RemoveDrive(string guest, string target) =>
-        $"'virsh detach-disk {Shell.Word(guest)} {Shell.Word(target)} --config'";
+        $"'virsh detach-disk {Shell.Domain(guest)} {Shell.Word(target)} --config'";
 
     /// <remarks>Without a unit, virsh takes the size for KiB.</remarks>
     public static string Resize(Guid uuid, string target, long sizeBytes) =>
@@ -37,15 +37,19 @@ static class Advice
     /// <remarks>Without --metadata, libvirt would also change the images.</remarks>
     /// <param name="kind"><c>snapshot</c> or <c>checkpoint</c>.</param>
     public static string Forget(string kind, string guest, string name) =>
-        $"'virsh {kind}-delete {Shell.Word(guest)} {Shell.Word(name)} --metadata'";
+        $"'virsh {kind}-delete {Shell.Domain(guest)} {Shell.Word(name)} --metadata'";
 
-    public static string Rename(string guest) => $"'virsh domrename {Shell.Word(guest)} NAME'";
+    public static string Rename(string guest) => $"'virsh domrename {Shell.Domain(guest)} NAME'";
 
-    public static string EnableAutostart(string guest) => $"'virsh autostart {Shell.Word(guest)}'";
+    public static string EnableAutostart(string guest) => $"'virsh autostart {Shell.Domain(guest)}'";
 
-    public static string SetGenerationId(string guest, Guid uuid) => $"'virt-xml {Shell.Word(guest)} --edit --metadata genid={uuid}'";
+    public static string SetGenerationId(string guest, Guid uuid) => $"'{EditDefinition(guest, $"--edit --metadata genid={uuid}")}'";
+
+    /// <summary>This command is not in quotes. Like virsh, virt-xml takes digits for an id, but it has no option <c>--domain</c>.</summary>
+    public static string EditDefinition(string guest, string options) =>
+        "virt-xml " + (guest.StartsWith('-') ? Shell.Name(guest, options) : $"{Shell.Domain(guest)} {options}");
 
     public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host) =>
         $"the pool may run guest '{guest}' only on {string.Join(", ", allowed)}. If '{host}' has the same devices and directories, allow "
-        + $"it with 'spm guest set {Shell.Word(guest)} --hosts {Shell.Word(string.Join(',', allowed.Append(host)))}'";
+        + $"it with 'spm guest set {Shell.Name(guest, "--hosts " + Shell.Word(string.Join(',', allowed.Append(host))))}'";
 }

@@ -213,7 +213,7 @@ sealed class GuestService(
                 + "specify the absolute path that QEMU was started with (-qmp unix:PATH,server=on,wait=off).");
         }
         var name = request.Name is { Length: > 0 } given ? given : Path.GetFileNameWithoutExtension(request.Qmp);
-        if (name.Length == 0 || name.Contains('/') || name.Any(char.IsControl) || name is "." or "..")
+        if (name.Length == 0 || name.Contains('/') || name.Replace('\t', ' ').Any(char.IsControl) || name is "." or "..")
         {
             // The name is part of the URL for forgetting the guest.
             throw Refusal.Invalid($"'{name}' is not a valid guest name: it must not contain '/' or control characters (--name).");
@@ -226,7 +226,7 @@ sealed class GuestService(
         {
             throw Refusal.Conflict($"a guest '{name}' is already watched at {known.Qmp}. "
                 + (known.Watch.State.Connected ? "Choose another name for this one."
-                    : $"It is not connected: 'spm guest forget {Shell.Word(name)}' frees the name."));
+                    : $"It is not connected: 'spm guest forget {Shell.Name(name)}' frees the name."));
         }
         if (request.Agent is { } agent && !Path.IsPathRooted(agent))
         {

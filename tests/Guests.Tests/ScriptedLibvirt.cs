@@ -164,7 +164,9 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     {
         Log(domain.Name, "starting up libvirt version: 9.0.0");
         Running = PortableXml.Edit(domain, copy => copy.Root.SetAttributeValue("id", RunningId));
-        Write($"{root}/run/libvirt/qemu/{domain.Name}.pid", "1");
+        // libvirt 9.0 escapes the name in this file's name only.
+        var escaped = domain.Name.Replace("&", "&amp;").Replace("'", "&apos;").Replace("\"", "&quot;").Replace("<", "&lt;");
+        Write($"{root}/run/libvirt/qemu/{escaped.Replace(">", "&gt;")}.pid", "1");
         Write($"{root}/run/libvirt/qemu/{domain.Name}.xml", $"<domstatus>{Running.Root}</domstatus>");
     }
 

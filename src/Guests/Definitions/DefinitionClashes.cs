@@ -30,7 +30,7 @@ sealed class DefinitionClashes(GuestFolder folder)
         if (IsRename(clash, guest))
         {
             return $"libvirt on this host has guest '{guest.Name}' under the name '{clash.Name}'. Complete the rename with "
-                + $"'spm guest register {Shell.Word(clash.Name)}' there";
+                + $"'spm guest register {Shell.Name(clash.Name)}' there";
         }
         return $"libvirt on this host has another definition with the name or the UUID of guest '{guest.Name}': '{clash.Name}' with "
             + $"{clash.Uuid}. {LeftoverAdvice(clash.Uuid)}";

@@ -14,8 +14,8 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
 
     public string Name => GuestLabel.NameOf(Volume);
 
-    /// <summary>The name as a word of a command.</summary>
-    public string Word => Shell.Word(Name);
+    /// <summary>The guest as a word of a command of spm.</summary>
+    public string Word => Shell.Guest(Name, Uuid);
 
     /// <exception cref="Refusal">H7: the guest must not start, because libvirt would silently give it a new TPM.</exception>
     public GuestRecord Valid => Record switch

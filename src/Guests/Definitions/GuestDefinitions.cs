@@ -328,7 +328,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         switch (step.Action)
         {
             case DefinitionAction.Begin when XmlOf(step) is var starting && PortableXml.RevisionOf(starting) is not null:
-                var word = Shell.Word(starting.Name);
+                var word = Shell.Name(starting.Name);
                 throw Refusal.Conflict($"guest '{starting.Name}' is not registered, but its definition comes from a registered guest, so "
                     + $"it and this host's firmware state may be outdated. To use them, run 'spm guest register {word}'.");
             case DefinitionAction.End when Guid.TryParse(step.Guest, out var uuid):

@@ -115,12 +115,12 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
     static IEnumerable<Guid> IdsOf(DomainXml portable) => RunDisks.Of(portable).Append(portable.Uuid);
 
     static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
-        + $"Remove the outdated record with 'spm guest unregister {Shell.Word(guest)} --domain DOMAIN'.");
+        + $"Remove the outdated record with 'spm guest unregister {Shell.Name(guest, "--domain DOMAIN")}'.");
 
     /// <param name="names">The disk's name in each domain. Only the user knows which one is outdated.</param>
     static Refusal SeveralDisks(string subject, IEnumerable<string> names)
     {
-        var commands = string.Join(" or ", names.Distinct().Select(name => $"'spm disk delete {Shell.Word(name)} --domain DOMAIN'"));
+        var commands = string.Join(" or ", names.Distinct().Select(name => $"'spm disk delete {Shell.Name(name, "--domain DOMAIN")}'"));
         return Refusal.Conflict($"{subject} is in several domains, {Cause}. Delete the outdated disk with {commands}.");
     }
 

@@ -24,7 +24,7 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
     public bool HasLibvirt => Libvirt.IsReachable;
 
     /// <summary>The prefix of libvirt's paths. The directory that is tested outlasts a restart of libvirt, unlike its sockets.</summary>
-    public string Root => MayUseLibvirt && Directory.Exists("/run/libvirt/qemu") ? "" : PrivateRoot;
+    public string Root => MayUseLibvirt && Directory.Exists(LibvirtFiles.RunningFolder("")) ? "" : PrivateRoot;
 
     public IEnumerable<string> Published =>
         Directory.Exists(Location) ? Directory.GetFiles(Location, "*.xml").Select(file => Path.GetFileName(file)[..^4]) : [];
@@ -46,10 +46,10 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
         }
     }
 
-    public string DefinitionOf(string name) => $"{Root}/etc/libvirt/qemu/{name}.xml";
+    public string DefinitionOf(string name) => LibvirtFiles.DefinitionFile(Root, name);
 
     /// <summary>Whether the guest has a QEMU on this host. libvirt is not asked, because it may be waiting for the hook.</summary>
-    public bool HasProcess(string name) => File.Exists($"{Root}/run/libvirt/qemu/{name}.pid");
+    public bool HasProcess(string name) => LibvirtFiles.HasPid(Root, name);
 
     /// <summary>The notes that the hook and this host's nodes keep about starts. A reboot removes them.</summary>
     public string StartNotes => $"{Root}/run/libvirt/spm";
@@ -88,15 +88,15 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
         var path = FirmwareFiles.Of(guest, "").Nvram!;
         var owner = Path.GetFileName(path).StartsWith($"{other}_VARS.", StringComparison.Ordinal) ? guest.Name : other;
         throw Refusal.Conflict($"guest '{guest.Name}' would share its UEFI variables with guest '{other}' on this host: {path}. Move that "
-            + $"file, and put its new path into <nvram> with 'virsh edit {Shell.Word(owner)}'. Register a registered guest again.");
+            + $"file, and put its new path into <nvram> with 'virsh edit {Shell.Domain(owner)}'. Register a registered guest again.");
     }
 
-    public bool HasAutostart(string name) => File.Exists($"{Root}/etc/libvirt/qemu/autostart/{name}.xml");
+    public bool HasAutostart(string name) => File.Exists(LibvirtFiles.AutostartLink(Root, name));
 
-    public bool HasManagedSave(string name) => File.Exists($"{Root}/var/lib/libvirt/qemu/save/{name}.save");
+    public bool HasManagedSave(string name) => File.Exists(LibvirtFiles.SaveFile(Root, name));
 
     public bool HasLibvirtSnapshots(string name) =>
-        $"{Root}/var/lib/libvirt/qemu/snapshot/{name}" is var path && Directory.Exists(path) && Directory.EnumerateFiles(path).Any();
+        LibvirtFiles.SnapshotFolder(Root, name) is var path && Directory.Exists(path) && Directory.EnumerateFiles(path).Any();
 
     /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>
     public void RefuseRegistered(DomainXml starting)
@@ -105,12 +105,12 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
         {
             throw Refusal.Conflict($"guest '{starting.Name}' is registered, but its definition has no disk of the pool, or no node has "
                 + "supplied its firmware state. Start this host's node, or upgrade it, and run "
-                + $"'spm guest start {Shell.Word(starting.Name)}'.");
+                + $"'spm guest start {Shell.Name(starting.Name)}'.");
         }
         if (LibvirtFiles.In(Location, "*.xml").Find(published => published.Uuid == starting.Uuid) is { Name: var name })
         {
             throw Refusal.Conflict($"guest '{name}' is registered, but this definition has none of its disks in the pool, so it could "
-                + $"run twice. Start it with 'spm guest start {Shell.Word(name)}'. If it is not registered any more, delete "
+                + $"run twice. Start it with 'spm guest start {Shell.Name(name)}'. If it is not registered any more, delete "
                 + $"{Path.Combine(Location, name)}.xml.");
         }
     }

@@ -24,7 +24,7 @@ sealed class LocalTraces(GuestFolder folder, Guid boot)
     /// <returns>A test of whether libvirt's autostart flag is set for a guest, or the node has a note of it.</returns>
     public Predicate<RegisteredGuest> FindAutostarts()
     {
-        var (flagged, noted) = (flags.Of($"{LibvirtFiles.DefinitionFolder(folder.Root)}/autostart"), notes.Of(folder.Location));
+        var (flagged, noted) = (flags.Of(LibvirtFiles.AutostartFolder(folder.Root)), notes.Of(folder.Location));
         return guest => flagged.Contains($"{guest.Name}.xml") || noted.Contains($".{guest.Uuid}.autostart");
     }
 

@@ -29,7 +29,7 @@ sealed class OutsideData(GuestFolder folder)
     /// <summary>Parses libvirt's file only if that has changed.</summary>
     public string? OfRunning(RegisteredGuest guest)
     {
-        var file = $"{LibvirtFiles.RunningFolder(folder.Root)}/{guest.Name}.xml";
+        var file = LibvirtFiles.StatusFile(folder.Root, guest.Name);
         var (written, last) = (File.GetLastWriteTimeUtc(file), checks.GetValueOrDefault(guest.Uuid));
         if (written != last.Written)
         {

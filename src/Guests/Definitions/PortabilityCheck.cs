@@ -7,16 +7,16 @@ static class PortabilityCheck
 {
     const int LongestName = 100;
 
-    /// <summary>The name becomes part of file names.</summary>
-    public static bool IsName(string name) => name is [not '.', ..] && name.Length <= LongestName && name == name.Trim()
+    /// <summary>The name becomes part of file names, of routes and of the guest volume's alias. libvirt rejects the two of dots.</summary>
+    public static bool IsName(string name) => name is not ("" or "." or "..") && name.Length <= LongestName && name == name.Trim()
         && !name.Any(letter => letter == '/' || char.IsControl(letter));
 
     public static void RequireName(string name)
     {
         if (!IsName(name))
         {
-            throw Refusal.Invalid(
-                $"'{name}' cannot name a registered guest: use at most {LongestName} characters, without a slash or a leading dot.");
+            throw Refusal.Invalid($"'{name}' cannot name a registered guest: use at most {LongestName} characters, without a slash, "
+                + "a tab, or a space at either end.");
         }
     }
 
@@ -53,7 +53,7 @@ static class PortabilityCheck
         if (portable.Disks.FirstOrDefault(disk => disk is { Layers: not [], ReadOnly: false }) is { } local)
         {
             return $"{local.Target} ({local.Layers[0].Path}) is writable, and is not a disk of a shared domain. "
-                + $"Move it there with 'spm guest import {Shell.Word(portable.Name)}', or detach it";
+                + $"Move it there with 'spm guest import {Shell.Name(portable.Name)}', or detach it";
         }
         if (!PortableXml.WritableDisks(portable).Any())
         {

@@ -33,7 +33,7 @@ sealed class Registration(
         {
             throw Refusal.Conflict($"the pool has the guest '{other.Name}' with UUID {other.Uuid}, and this one is '{domain.Name}' with "
                 + $"{domain.Uuid}. {DefinitionClashes.LeftoverAdvice(domain.Uuid)}. Otherwise choose another name and UUID, or "
-                + $"run 'spm guest unregister {Shell.Word(other.Name)}' first.");
+                + $"run 'spm guest unregister {Shell.Name(other.Name)}' first.");
         }
         if (found?.Node is { } owner)
         {

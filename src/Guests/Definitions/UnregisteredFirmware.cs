@@ -27,7 +27,7 @@ sealed class UnregisteredFirmware(LiveHost host, DomainDisks poolDisks, GuestFol
     {
         var parts = string.Join(" and ", FirmwareFiles.Of(domain, "").Parts.Select(FirmwareState.Title));
         return new(WarningReply.Care, $"guest '{domain.Name}' is not registered, so it would lose its {parts} on another host. Run "
-            + $"'spm guest register {Shell.Word(domain.Name)}' on its host")
+            + $"'spm guest register {Shell.Name(domain.Name)}' on its host")
         {
             Code = ProblemCode.Guest, Guest = domain.Name,
         };

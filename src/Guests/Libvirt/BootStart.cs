@@ -17,7 +17,7 @@ sealed class BootStart(DomainXml domain, string folder = BootStart.Folder)
     public DateTime? DeferredAt => new FileInfo(PathOf(Deferred)) is { Exists: true } file ? file.LastWriteTimeUtc : null;
 
     /// <summary>Whether the guest should start at boot: it has autostart enabled, or libvirt-guests stopped it at shutdown.</summary>
-    public bool IsWanted => File.Exists($"/etc/libvirt/qemu/autostart/{domain.Name}.xml") || File.Exists(PathOf(".listed"));
+    public bool IsWanted => File.Exists(LibvirtFiles.AutostartLink("", domain.Name)) || File.Exists(PathOf(".listed"));
 
     public static List<BootStart> AllDeferred() => !Directory.Exists(Folder) ? [] :
         [.. Directory.GetFiles(Folder, $"*{Deferred}").OrderBy(File.GetLastWriteTimeUtc)

@@ -23,7 +23,7 @@ sealed class ColdStart(DomainDisks poolDisks, string root)
         }
         var problem = $"domain '{domain.Name}' lacks error_policy='stop' for the reads and writes of "
             + $"{string.Join(", ", lacking.Select(one => one.Disk.Xml.Target))}, so it would get I/O errors instead of being paused.";
-        var stored = LibvirtFiles.TryRead($"{LibvirtFiles.DefinitionFolder(root)}/{domain.Name}.xml");
+        var stored = LibvirtFiles.TryRead(LibvirtFiles.DefinitionFile(root, domain.Name));
         if (isAutostart && stored is not null && poolDisks.WithoutErrorPolicy(stored) is not [])
         {
             // No user waits for this start, so DeferredStarts corrects the definition and repeats it.
@@ -56,7 +56,7 @@ sealed class ColdStart(DomainDisks poolDisks, string root)
         var isCovered = found.Any(disk => disk.Above > 0);
         if (PortableXml.RevisionOf(domain) is not null && !isCovered)
         {
-            return $"Start it with: spm guest start {Shell.Word(domain.Name)}";
+            return $"Start it with: spm guest start {Shell.Name(domain.Name)}";
         }
         if (!isStored)
         {
@@ -65,9 +65,9 @@ sealed class ColdStart(DomainDisks poolDisks, string root)
         // 'spm guest attach' refuses a disk with an external snapshot, and would replace a source that the user has chosen.
         if (isCovered || poolDisks.IsManagedByHand(domain, found))
         {
-            return $"Correct it with: virt-xml {Shell.Word(domain.Name)} {Options}";
+            return $"Correct it with: {Advice.EditDefinition(domain.Name, Options)}";
         }
-        return $"Correct it with: spm guest attach {Shell.Word(domain.Name)} {Shell.Word(first.Top.Alias ?? first.Top.Name)}";
+        return $"Correct it with: spm guest attach {Shell.Names(domain.Name, first.Top.Alias ?? first.Top.Name)}";
     }
 
     /// <summary>
@@ -76,7 +76,7 @@ sealed class ColdStart(DomainDisks poolDisks, string root)
     /// </summary>
     bool ComesFromMemorySnapshot(DomainXml domain)
     {
-        var folder = $"{root}/var/lib/libvirt/qemu/snapshot/{domain.Name}";
+        var folder = LibvirtFiles.SnapshotFolder(root, domain.Name);
         foreach (var file in Directory.Exists(folder) ? Directory.GetFiles(folder, "*.xml") : [])
         {
             var snapshot = TryLoad(file);

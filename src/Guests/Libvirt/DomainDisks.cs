@@ -50,7 +50,7 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
         if (paths.FirstOrDefault(files.Contains) is { } path)
         {
             throw Refusal.Conflict($"{path} is a local file that hides the pool's disk of that name. If it has the guest's data, run "
-                + $"'spm guest import {Shell.Word(domain.Name)}'. Otherwise move it away. {links.MoveAdvice}.");
+                + $"'spm guest import {Shell.Name(domain.Name)}'. Otherwise move it away. {links.MoveAdvice}.");
         }
     }
 
@@ -80,7 +80,7 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
         if (chain is [_, .., { Slot.Format: VolumeFormat.Raw }] && disk.Xml.Element.Elements("source").Elements("encryption").Any())
         {
             throw Refusal.Conflict($"{disk.Xml.Target} of domain '{domain.Name}' has libvirt's <encryption>, with which QEMU cannot open "
-                + $"a disk that has snapshots. 'spm snapshot list {Shell.Word(top.Alias ?? top.Name)}' shows them. If one was taken "
+                + $"a disk that has snapshots. 'spm snapshot list {Shell.Name(top.Alias ?? top.Name)}' shows them. If one was taken "
                 + "while the guest ran, the writes since then are not encrypted, and deleting it would corrupt the disk: first return to "
                 + "the oldest such snapshot with 'spm snapshot revert', which discards those writes. Then delete the snapshots.");
         }
@@ -127,9 +127,9 @@ sealed class DomainDisks(DiskLinks links, Guid pool, string sockets)
 
     public static Refusal Outdated(DomainXml domain, PoolDisk disk, VolumeInfo top, string problem) => Refusal.Conflict(
         PortableXml.RevisionOf(domain) is not null
-        ? $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Start it with: spm guest start {Shell.Word(domain.Name)}"
-        : $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach {Shell.Word(domain.Name)} "
-        + $"{Shell.Word(top.Alias ?? top.Name)}{(disk.Xml.IsCdrom ? " --cdrom" : disk.Xml.ReadOnly ? " --read-only" : "")}");
+        ? $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Start it with: spm guest start {Shell.Name(domain.Name)}"
+        : $"{disk.Xml.Target} of domain '{domain.Name}' {problem}. Correct it with: spm guest attach "
+        + Shell.Names(domain.Name, top.Alias ?? top.Name, disk.Xml.IsCdrom ? "--cdrom" : disk.Xml.ReadOnly ? "--read-only" : ""));
 
     LayerName? NameOf(DomainLayer layer)
     {

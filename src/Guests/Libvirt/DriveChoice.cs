@@ -56,7 +56,7 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
         if (withDisk is not null && withDisk.Target != request.Target)
         {
             throw Refusal.Conflict($"domain '{live.Name}' has it as {withDisk.Target}. To change that, first run "
-                + $"'spm guest detach {Shell.Word(live.Name)} {Shell.Word(withDisk.Target)}'.");
+                + $"'spm guest detach {Shell.Names(live.Name, withDisk.Target)}'.");
         }
         var drives = live.Disks.Concat(stored?.Disks ?? []).Where(drive => drive.Target == request.Target).ToList();
         if (withDisk is null && drives.Exists(drive => !drive.IsCdrom || !request.Cdrom))
@@ -145,7 +145,7 @@ sealed record DriveChoice(DomainDisk? Defined, DomainDisk? Plugged, XElement Tar
             var kind = drive.IsCdrom ? "CD-ROM" : "disk";
             var bus = changesBus ? $" on {drive.Bus}" : "";
             throw Refusal.Conflict($"domain '{domain}' has it as the {mode} {kind} {drive.Target}{bus}. To change that, first run "
-                + $"'spm guest detach {Shell.Word(domain)} {Shell.Word(drive.Target)}'.");
+                + $"'spm guest detach {Shell.Names(domain, drive.Target)}'.");
         }
     }
 

@@ -60,7 +60,7 @@ sealed partial class GuestSockets(string root)
             return null;
         }
         var name = option.Groups[1].Value.Replace(",,", ",", StringComparison.Ordinal);
-        var domain = LibvirtFiles.TryRead($"{LibvirtFiles.RunningFolder(root)}/{name}.xml");
+        var domain = LibvirtFiles.TryRead(LibvirtFiles.StatusFile(root, name));
         return domain is not null && arguments.Contains($"{domain.Uuid}", StringComparison.Ordinal) ? domain : null;
     }
 

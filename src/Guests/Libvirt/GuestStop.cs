@@ -25,7 +25,7 @@ sealed class GuestStop(AttachmentService disks, ManagedDisks managed, SavedGuest
         {
             return false;
         }
-        if (!File.Exists(LibvirtFiles.PidFile(host.Libvirt.Root, name)))
+        if (!LibvirtFiles.HasPid(host.Libvirt.Root, name))
         {
             return true;
         }

@@ -1,3 +1,4 @@
+using System.Security;
 using System.Text;
 
 namespace OvirtSpm.Guests.Libvirt;
@@ -14,13 +15,35 @@ static class LibvirtFiles
     /// <inheritdoc cref="DefinitionFolder"/>
     public static string RunningFolder(string root) => $"{root}/run/libvirt/qemu";
 
-    public static string PidFile(string root, string? guest) => $"{RunningFolder(root)}/{guest}.pid";
+    public static string DefinitionFile(string root, string guest) => $"{DefinitionFolder(root)}/{guest}.xml";
+
+    public static string AutostartFolder(string root) => $"{DefinitionFolder(root)}/autostart";
+
+    public static string AutostartLink(string root, string guest) => $"{AutostartFolder(root)}/{guest}.xml";
+
+    public static string StatusFile(string root, string guest) => $"{RunningFolder(root)}/{guest}.xml";
+
+    public static string LogFile(string root, string guest) => $"{root}/var/log/libvirt/qemu/{guest}.log";
+
+    public static string SaveFile(string root, string guest) => $"{SaveFolder(root)}/{guest}.save";
+
+    public static string SnapshotFolder(string root, string guest) => $"{root}/var/lib/libvirt/qemu/snapshot/{guest}";
+
+    public static string CheckpointFolder(string root, string guest) => $"{root}/var/lib/libvirt/qemu/checkpoint/{guest}";
+
+    /// <summary>Whether libvirt has recorded a QEMU for the guest.</summary>
+    /// <remarks>libvirt's own pid file has the name that a guest named <c>driver</c> would have.</remarks>
+    public static bool HasPid(string root, string guest) =>
+        File.Exists(PidFile(root, guest)) && (guest != "driver" || File.Exists(StatusFile(root, guest)));
 
     /// <returns>The process id of the guest's QEMU; null if libvirt has recorded none.</returns>
     public static int? PidOf(string root, string? guest)
     {
-        var file = PidFile(root, guest);
-        return File.Exists(file) && int.TryParse(File.ReadAllText(file), out var pid) ? pid : null;
+        if (guest is null || !HasPid(root, guest))
+        {
+            return null;
+        }
+        return int.TryParse(File.ReadAllText(PidFile(root, guest)), out var pid) ? pid : null;
     }
 
     /// <param name="root">The prefix of libvirt's paths.</param>
@@ -33,7 +56,7 @@ static class LibvirtFiles
     ];
 
     /// <summary>The domains that have a managed save.</summary>
-    public static List<DomainXml> Saved(string root) => In($"{root}/var/lib/libvirt/qemu/save", "*.save");
+    public static List<DomainXml> Saved(string root) => In(SaveFolder(root), "*.save");
 
     /// <summary>Skips the files that contain no domain.</summary>
     public static List<DomainXml> In(string folder, string pattern)
@@ -67,4 +90,9 @@ static class LibvirtFiles
             return null;
         }
     }
+
+    static string SaveFolder(string root) => $"{root}/var/lib/libvirt/qemu/save";
+
+    /// <summary>This is the only file in whose name libvirt escapes the five characters that are special in XML.</summary>
+    static string PidFile(string root, string guest) => $"{RunningFolder(root)}/{SecurityElement.Escape(guest)}.pid";
 }

@@ -12,7 +12,7 @@ static partial class LibvirtLog
     {
         try
         {
-            using var file = File.OpenRead($"{root}/var/log/libvirt/qemu/{guest}.log");
+            using var file = File.OpenRead(LibvirtFiles.LogFile(root, guest));
             file.Position = Math.Max(0, file.Length - TailBytes);
             using var reader = new StreamReader(file);
             var reason = StartOrEnd().Matches(reader.ReadToEnd()).LastOrDefault()?.Groups["reason"];

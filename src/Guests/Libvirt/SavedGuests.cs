@@ -92,7 +92,7 @@ sealed class SavedGuests(LiveHost host, string folder)
     /// <exception cref="Refusal">A disk is gone, or may have changed since the save.</exception>
     public async Task RequireUnchangedAsync(DomainXml saved, List<SavedDisk> disks, IReadOnlyList<VolumeInfo> all)
     {
-        var (waiver, boot) = (WaiverOf(saved), $"virsh start {Shell.Word(saved.Name)} --force-boot");
+        var (waiver, boot) = (WaiverOf(saved), $"virsh start {Shell.Domain(saved.Name)} --force-boot");
         if (disks.Find(one => one.Top is null) is { } gone)
         {
             throw Refusal.NotFound($"{gone.Disk.Xml.Target} was moved, replaced or deleted after the domain was saved. Discard the saved "

@@ -26,12 +26,15 @@ static class Virsh
         }
     }
 
-    public static Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
-        CallAsync([verb, "--domain", domain, .. arguments]);
+    /// <param name="domain">A name or UUID.</param>
+    public static async Task<string> RunAsync(string verb, string domain, params string[] arguments) =>
+        await CallAsync([verb, "--domain", await UnambiguousAsync(domain), .. arguments]);
 
     /// <param name="arguments">The path of a temporary file with the document is appended to these.</param>
-    public static Task<string> RunAsync(string verb, string domain, XElement document, params string[] arguments) =>
-        CallAsync([verb, "--domain", domain, .. arguments], document);
+    public static async Task<string> RunAsync(string verb, string domain, XElement document, params string[] arguments) =>
+        await CallAsync([verb, "--domain", await UnambiguousAsync(domain), .. arguments], document);
+
+    public static async Task<List<ListedDomain>> ListAsync() => ListedDomain.Parse(await CallAsync("list", "--all", "--uuid", "--name"));
 
     public static Task<string> ListPersistentAsync() => CallAsync("list", "--all", "--persistent", "--uuid");
 
@@ -46,6 +49,16 @@ static class Virsh
         DomainXml.Parse(await RunAsync("dumpxml", $"{domain}", "--inactive", "--security-info"));
 
     public static Task DefineAsync(DomainXml domain) => CallAsync(["define"], domain.Root);
+
+    static async Task<string> UnambiguousAsync(string domain)
+    {
+        if (!Shell.LooksLikeDomainId(domain))
+        {
+            return domain;
+        }
+        var named = (await ListAsync()).Find(one => one.Name == domain);
+        return named is null ? throw Refusal.NotFound($"libvirt on this host has no guest named '{domain}'.") : $"{named.Uuid}";
+    }
 
     static async Task<string> CallAsync(string[] words, XElement document)
     {

@@ -15,11 +15,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public bool CanReadFiles => Environment.IsPrivilegedProcess;
 
-    public async Task<IReadOnlyList<string>> NamesAndUuidsAsync()
-    {
-        var lines = await Virsh.CallAsync("list", "--all", "--uuid") + await Virsh.CallAsync("list", "--all", "--name");
-        return lines.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-    }
+    public async Task<IReadOnlyList<string>> NamesAndUuidsAsync() =>
+        [.. (await Virsh.ListAsync()).SelectMany(domain => new[] { domain.Name, $"{domain.Uuid}" })];
 
     public async Task<DomainXml> DefinitionAsync(string guest) =>
         DomainXml.Parse(await Virsh.RunAsync("dumpxml", guest, "--inactive", "--security-info"));

@@ -12,7 +12,7 @@ static class GuestWarnings
     public static WarningReply? Of(RestartDecision decision, RestartSite site)
     {
         var (guest, standing) = (decision.Guest, decision.Standing);
-        var (opening, word) = ($"guest '{guest.Name}' {standing.What}", Shell.Word(guest.Name));
+        var (opening, word) = ($"guest '{guest.Name}' {standing.What}", Shell.Guest(guest.Name, guest.Guest));
         var warning = new WarningReply(guest.IsMarked ? WarningReply.Bad : WarningReply.Care, "")
         {
             Code = ProblemCode.GuestInterrupted, Guest = guest.Name,
@@ -49,7 +49,7 @@ static class GuestWarnings
 
     static string Remedy(WantedGuest guest)
     {
-        var word = Shell.Word(guest.Name);
+        var word = Shell.Guest(guest.Name, guest.Guest);
         var start = guest.Outside is { } drive
             ? $"Its newest data is not in the pool, but in {drive}. {Definitions.OutsideData.Advice(guest.Name, guest.Host)}"
             : $"Start it with 'spm guest start {word}'";
@@ -63,7 +63,7 @@ static class GuestWarnings
             return warning with { Text = $"{warning.Text}, and that machine does not answer. {HeldDisks.Advice(quiet.Name)}" };
         }
         var remedy = site.AreFiles
-            ? $"start it on another host with 'spm guest start {Shell.Word(warning.Guest!)}'"
+            ? $"start it on another host with 'spm guest start {Shell.Name(warning.Guest!)}'"
             : $"'spm host fence {Shell.Word(quiet.Name)}' resets that host, and its marked guests restart";
         return warning with
         {

@@ -75,7 +75,7 @@ static class RestartPlan
 
     static string StartAdvice(WantedGuest guest)
     {
-        var command = $"'spm guest start {Shell.Word(guest.Name)}'";
+        var command = $"'spm guest start {Shell.Name(guest.Name)}'";
         return guest.Down == DownCause.Saved
             ? $"Resume it on '{guest.Host}' with {command}" : $"To start it on a host, run {command} there";
     }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using System.Text;
 using Microsoft.Win32.SafeHandles;
 
 namespace OvirtSpm.Linux.Processes;
@@ -9,13 +10,17 @@ static class FileReplacement
     /// <summary>Mode 0644.</summary>
     public const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
+    const int LongestNameBytes = 255;
+
     /// <param name="replace">If false, an existing file is kept and the call fails.</param>
     /// <exception cref="IOException">
     /// The write failed. The target is unchanged, unless it was to be replaced and only the final flush of its directory failed.
     /// </exception>
     public static void Write(string target, ReadOnlySpan<byte> bytes, UnixFileMode mode, bool replace)
     {
-        var written = $"{target}.{Guid.NewGuid():n}.part";
+        var (name, suffix) = (Path.GetFileName(target), $".{Guid.NewGuid():n}.part");
+        var fits = Encoding.UTF8.GetByteCount(name + suffix) <= LongestNameBytes;
+        var written = fits ? target + suffix : target[..^name.Length] + suffix;
         try
         {
             // Set the mode at creation, so that a private file is never readable by others.

@@ -47,7 +47,7 @@ static class OvirtReturn
             if (chain.FindIndex(layer => layer.Uuid == disk.Top) is > 0 and var depth)
             {
                 var commands = chain[1..(depth + 1)].Select(snapshot =>
-            $"'spm snapshot delete {Shell.Word(disk.Image)} {Shell.Word(snapshot.Name)}'");
+            $"'spm snapshot delete {Shell.Names(disk.Image, snapshot.Name)}'");
                 return $"has newer snapshots ({string.Join(", ", chain[1..(depth + 1)].Select(SnapshotLabel.NameOf))}), so the VM would "
                     + $"start on old data. Delete them: {string.Join(", ", commands)}";
             }

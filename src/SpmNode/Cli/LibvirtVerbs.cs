@@ -109,7 +109,7 @@ static class LibvirtVerbs
         }
     }
 
-    static bool HasManagedSave(string name) => File.Exists($"/var/lib/libvirt/qemu/save/{name}.save");
+    static bool HasManagedSave(string name) => File.Exists(LibvirtFiles.SaveFile("", name));
 
     /// <summary>libvirt restores the domain that the hook prints, or the saved one if it prints nothing.</summary>
     static void PrintWith(DomainXml domain, List<DomainDisk> current)

@@ -187,7 +187,7 @@ static class SnapshotVerbs
             if (!parsed.GetValue(yes))
             {
                 await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound(
-                    $"the disk has no snapshot '{name}'. 'spm snapshot list {Shell.Word(volume)}' shows its snapshots.")
+                    $"the disk has no snapshot '{name}'. 'spm snapshot list {Shell.Name(volume)}' shows its snapshots.")
                     : PlainText.Line($"Data written since '{name}' will be "
                         + $"lost{(newer is [] ? "" : $", as will the snapshots {string.Join(", ", newer)}")}."));
                 if (!Output.Confirm())

@@ -84,7 +84,8 @@ public static class SpmCommand
     /// <param name="afterSignal">How long the command may take to stop after SIGINT or SIGTERM; null: it handles no signals.</param>
     internal static async Task<int> RunAsync(string[] arguments, TimeSpan? afterSignal, CancellationToken stop)
     {
-        var parsed = Create(arguments is [var first, ..] ? first : "").Parse(arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
+        var root = Create(arguments is [var first, ..] ? first : "");
+        var parsed = TypedCommand.Parse(root, arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
         var options = parsed.CommandResult.Children.OfType<OptionResult>();
         Failures.Begin(json: options.Any(option => option is { Implicit: false, Option.Name: "--json" }));
         if (parsed.Errors.Count > 0)

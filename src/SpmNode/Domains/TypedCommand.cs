@@ -21,7 +21,10 @@ sealed record TypedCommand(ParseResult Parsed, string[] Words)
     public string? Value(string option) => Result(option)?.Tokens is [var only] ? only.Value : null;
 
     /// <summary>The same command for the node of a domain. It gets its own parse result, because several may run at once.</summary>
-    public ParseResult At(string url) => new CommandTarget(null, url).Bind(Parsed.RootCommandResult.Command.Parse(Words));
+    public ParseResult At(string url) => new CommandTarget(null, url).Bind(Parse(Parsed.RootCommandResult.Command, Words));
+
+    /// <summary>By default, the parser would replace a name that begins with <c>@</c> by the content of a file.</summary>
+    public static ParseResult Parse(Command root, string[] words) => root.Parse(words, new() { ResponseFileTokenReplacer = null });
 
     public static Option? OptionOf(Command command, string name) =>
         command.Options.FirstOrDefault(option => option.Name == name || option.Aliases.Contains(name));

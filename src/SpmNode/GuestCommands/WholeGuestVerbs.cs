@@ -66,7 +66,7 @@ static class WholeGuestVerbs
         }
         catch (Refusal)
         {
-            CommandContext.Note($"guest '{copy}' was created. To start it, run 'spm guest start {Shell.Word(copy)} --on auto'");
+            CommandContext.Note($"guest '{copy}' was created. To start it, run 'spm guest start {Shell.Name(copy, "--on auto")}'");
             throw;
         }
     }

@@ -7,7 +7,7 @@ static class DiskProtection
 
     public static Refusal Refuse(string? alias, string volume, string what) => Refusal.Conflict(
         $"disk '{alias ?? volume}' {what}: it is protected. To allow that, run "
-            + $"'spm disk unprotect {Shell.Word(volume)}'.").Because("PROTECTED");
+            + $"'spm disk unprotect {Shell.Name(volume)}'.").Because("PROTECTED");
 
     /// <summary>Refuses if the volume's disk is protected by any of its layers.</summary>
     /// <remarks>The original of a completed move, and an unfinished copy, still have the label but are not the disk.</remarks>

@@ -49,7 +49,7 @@ static class SnapshotList
         return Pairs(chain).Where(pair => wanted is not null && Matches(pair.Lower)).ToList() switch
         {
             [var only] => only,
-            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list {Shell.Word(disk)}' shows its "
+            [] => throw Refusal.NotFound($"disk '{disk}' has no snapshot '{wanted}'. 'spm snapshot list {Shell.Name(disk)}' shows its "
                 + "snapshots."),
             _ => throw Refusal.Invalid(
                 $"several snapshots of disk '{disk}' are named '{wanted}'. Specify one by its uuid, as shown by 'spm snapshot list'."),

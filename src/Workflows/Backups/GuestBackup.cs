@@ -156,7 +156,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         }
         if (archive.FirmwareWarning is { } fault)
         {
-            context.Warn($"{fault}. Run 'spm guest register {Shell.Word(definition.Name)}' on the host with its newest state");
+            context.Warn($"{fault}. Run 'spm guest register {Shell.Name(definition.Name)}' on the host with its newest state");
         }
         foreach (var warning in warnings)
         {

@@ -78,7 +78,7 @@ sealed class GuestCopy(string name, Action<string> note)
         var isAutomatic = (string?)display.Attribute("autoport") == "yes";
         if (ports is [var first, ..] && !isAutomatic)
         {
-            note($"the copy's display gets a free port instead of {first.Value}; 'virsh domdisplay {Shell.Word(name)}' shows it");
+            note($"the copy's display gets a free port instead of {first.Value}; 'virsh domdisplay {Shell.Domain(name)}' shows it");
             display.SetAttributeValue("autoport", "yes");
         }
         ports.ForEach(port => port.Value = "-1");

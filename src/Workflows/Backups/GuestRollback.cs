@@ -77,7 +77,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         var writable = PortableXml.WritableReferences(archive.Definition);
         if (writable.Any(disk => tops.Exists(top => disk.HasIdentity(top.Image, top.Disk))))
         {
-            throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Word(name)}' first; otherwise omit "
+            throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Name(name)}' first; otherwise omit "
                 + "--in-place.");
         }
     }

@@ -69,7 +69,7 @@ abstract record RestorePlan
         {
             var isLeftOver = left.Part == VolumePart.Retired && volumes.TrueForAll(one => one.Parent != id);
             return $"the original's id is the UUID of '{left.Alias ?? id}'"
-                + (isLeftOver ? $" (if you no longer need that, 'spm disk delete {Shell.Word(id)}' frees the id for a restore)" : "");
+                + (isLeftOver ? $" (if you no longer need that, 'spm disk delete {Shell.Name(id)}' frees the id for a restore)" : "");
         }
         return silent is null ? null : $"the original may still exist in domain '{silent}', which is attached but does not respond";
     }

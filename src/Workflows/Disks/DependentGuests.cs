@@ -58,7 +58,7 @@ static class DependentGuests
         if (guests.Find(one => one.State == GuestUserReply.Saved) is var (guest, host))
         {
             throw Refusal.Conflict($"guest '{guest}' is saved on '{host}', and could not resume after a move of its disk. "
-                + $"Run 'virsh start {Shell.Word(guest)}' there, or discard its memory with "
+                + $"Run 'virsh start {Shell.Domain(guest)}' there, or discard its memory with "
                 + $"{Advice.DiscardSavedMemory(guest)}.");
         }
     }
@@ -84,7 +84,7 @@ static class DependentGuests
                 var saved = state != GuestUserReply.Saved ? ""
                     : $" Before that, resume the guest, or discard its memory with {Advice.DiscardSavedMemory(guest)}.";
                 throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
-                    + $"this deletion changes. Run 'spm guest detach {Shell.Word(guest)} {Shell.Word(layer.Volume)}' there first."
+                    + $"this deletion changes. Run 'spm guest detach {Shell.Names(guest, layer.Volume)}' there first."
                     + saved);
             }
         }
@@ -102,7 +102,7 @@ static class DependentGuests
         if (answer.Value?.FirstOrDefault(user => user.IsStoredHere && user.Disks.Any(disk => disk.Volume is null)) is { } guest)
         {
             throw Refusal.Conflict($"domain '{domain}' has the definition of guest '{guest.Name}', which has disks in another domain. "
-                + $"Move it there with 'spm volume move {Shell.Word($"{guest.Name}.guest")} --to-domain DOMAIN', or use --force.");
+                + $"Move it there with 'spm volume move {Shell.Name($"{guest.Name}.guest", "--to-domain DOMAIN")}', or use --force.");
         }
     }
 

@@ -49,7 +49,7 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
     async Task<VolumeReply> FindSnapshotAsync(DiskSummary disk, string wanted) =>
         disk.Snapshots.FirstOrDefault(one => DiskSummary.SnapshotName(one) == wanted || one.Volume == wanted)
         ?? (await pool.AskAsync(new ListVolumesRequest())).FirstOrDefault(one => one.Alias == $"{disk.Name}@{wanted}")
-        ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See 'spm snapshot list {Shell.Word(disk.Name)}'.");
+        ?? throw Refusal.NotFound($"disk '{disk.Name}' has no snapshot '{wanted}'. See 'spm snapshot list {Shell.Name(disk.Name)}'.");
 
     /// <summary>Merges the snapshot of an interrupted clone, whose content is outdated.</summary>
     /// <returns>The disk's top afterwards.</returns>
@@ -84,7 +84,7 @@ sealed class DiskClone(WorkflowContext context, IStoragePool pool)
         catch (Exception failed) when (failed is Refusal or WorkCancelledException)
         {
             context.Warn($"a temporary snapshot remains: {failed.Message} Delete it with "
-                + $"'spm snapshot delete {Shell.Word(name)} {Shell.Word(snapshot)}'.");
+                + $"'spm snapshot delete {Shell.Names(name, snapshot)}'.");
         }
     }
 }

@@ -40,8 +40,8 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
         }
         catch (Exception stopped) when (stopped is WorkCancelledException or Refusal { Code: RefusalCode.NoSpace })
         {
-            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {Shell.Word(above.Volume)}', "
-                + $"or release the partial copy with 'spm snapshot delete {Shell.Word(above.Volume)} {Shell.Word(Snapshot)}'.";
+            var message = $"{stopped.Message} The disk is intact. Continue with 'spm volume compact {Shell.Name(above.Volume)}', "
+                + $"or release the partial copy with 'spm snapshot delete {Shell.Names(above.Volume, Snapshot)}'.";
             throw stopped is Refusal ? Refusal.NoSpace(message) : new WorkCancelledException(message);
         }
     }

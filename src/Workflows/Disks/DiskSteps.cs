@@ -70,7 +70,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
             && (await DiskCatalog.FindAsync(pool, name)).Role != "template")
         {
             throw Refusal.Conflict($"'{name}' is not a template. To copy that disk, run "
-                + $"'spm disk clone {Shell.Word(name)} {Shell.Word(request.Alias)}'.");
+                + $"'spm disk clone {Shell.Names(name, request.Alias)}'.");
         }
         return await AskSpmAsync(request with
         {
@@ -114,7 +114,7 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
         {
             throw Refusal.Conflict($"disk '{asked.Disk}' is raw, and cannot grow while it is active on {host}. Stop its guest. "
                 + "If the disk does not use QEMU's own LUKS encryption (libvirt's <encryption>), which rules out snapshots, you can "
-                + $"instead make it thin with 'spm disk snapshot {Shell.Word(asked.Disk)}'.");
+                + $"instead make it thin with 'spm disk snapshot {Shell.Name(asked.Disk)}'.");
         }
         await pool.AskAsync(new ExtendVolumeRequest(asked.SizeBytes, null, null, null, asked.Request) { Volume = top.Volume });
         return Done(asked.Request, "resize", await pool.AskAsync(new GetVolumeRequest(top.Volume)));

@@ -62,7 +62,7 @@ sealed class StoppedGuestCheck(WorkflowContext context, string url)
         foreach (var guest in saved)
         {
             context.Warn($"guest '{guest.Guest}' is saved on '{guest.Host}', and cannot resume after {cause}. Booting it instead is like a "
-                + $"power cut. To avoid that, first run 'virsh start {Shell.Word(guest.Guest)}' there");
+                + $"power cut. To avoid that, first run 'virsh start {Shell.Domain(guest.Guest)}' there");
         }
         if (saved is not [] && !context.Confirm())
         {

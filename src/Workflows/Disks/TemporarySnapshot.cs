@@ -21,7 +21,7 @@ sealed record TemporarySnapshot(string Name)
         foreach (var name in names.Where(IsUsualOrNumbered))
         {
             context.NoteOnce($"the snapshot '{name}' is kept, because it is not marked as temporary. If you do not need it, run "
-                + $"'spm snapshot delete {Shell.Word(disk)} {Shell.Word(name)}'.");
+                + $"'spm snapshot delete {Shell.Names(disk, name)}'.");
         }
     }
 

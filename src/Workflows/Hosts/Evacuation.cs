@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Workflows.Domains;
 
@@ -76,7 +77,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         {
             context.Warn($"'{source}' is not in maintenance, and only its registered guests are known: {silence}");
         }
-        var listing = isUp ? Task.FromResult<string[]?>([]) : TryListAsync();
+        var listing = isUp ? Task.FromResult<List<ListedDomain>?>([]) : TryListAsync();
         await Task.WhenAny(listing, Task.Delay(RetryDelay, context.Clock, context.Stop));
         // A host that is off never answers, and its guests must not wait for that.
         if (listing.IsCompleted)
@@ -156,13 +157,14 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         }
         foreach (var guest in await from.ListAsync("--inactive", "--with-managed-save"))
         {
-            context.Warn($"guest '{guest}' stays on '{source}' with its saved memory, which a start on another host makes unusable.");
+            context.Warn($"guest '{guest.Name}' stays on '{source}' with its saved memory, which a start on another host makes unusable.");
         }
         foreach (var guest in await InTurnAsync(departure, await from.ListAsync()))
         {
-            await TryAsync(guest, EvacuatedGuest.Migrated, () => departure.MigrateAsync(guest, RecordOf(guest), target));
+            await TryAsync(guest.Name, EvacuatedGuest.Migrated, () => departure.MigrateAsync(guest, RecordOf(guest.Name), target));
         }
-        foreach (var guest in (await from.ListAsync()).Where(guest => !outcomes.Exists(one => one.Guest == guest && one.Error is not null)))
+        var remaining = (await from.ListAsync()).Select(guest => guest.Name);
+        foreach (var guest in remaining.Where(guest => !outcomes.Exists(one => one.Guest == guest && one.Error is not null)))
         {
             outcomes.RemoveAll(one => one.Guest == guest);
             Add(new(guest, EvacuatedGuest.Left, "it was started during the evacuation."));
@@ -175,14 +177,14 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     DefinitionReply? RecordOf(string guest) => registered.Find(one => one.Guest.Name == guest).Guest;
 
     /// <summary>Small guests still fit after the large ones.</summary>
-    async Task<IEnumerable<string>> InTurnAsync(Departure departure, string[] guests)
+    async Task<IEnumerable<ListedDomain>> InTurnAsync(Departure departure, List<ListedDomain> guests)
     {
-        Dictionary<string, long> sizes = [];
+        Dictionary<ListedDomain, long> sizes = [];
         foreach (var guest in guests.Where(_ => target is null))
         {
             try
             {
-                sizes[guest] = (await departure.MemoryOfAsync(guest, RecordOf(guest))).Bytes;
+                sizes[guest] = (await departure.MemoryOfAsync(guest, RecordOf(guest.Name))).Bytes;
             }
             catch (Refusal)
             {
@@ -254,11 +256,11 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     }
 
     /// <summary>Guests outlive their node, so a host whose node is down may still run some.</summary>
-    void AddGuestsWithoutNode(string[]? running)
+    void AddGuestsWithoutNode(List<ListedDomain>? running)
     {
         foreach (var guest in running ?? [])
         {
-            Add(new(guest, EvacuatedGuest.Left, $"it runs on '{source}', whose node does not respond. Start that node."));
+            Add(new(guest.Name, EvacuatedGuest.Left, $"it runs on '{source}', whose node does not respond. Start that node."));
         }
     }
 
@@ -286,7 +288,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
     }
 
     /// <returns>Null if the source's libvirt does not respond.</returns>
-    async Task<string[]?> TryListAsync()
+    async Task<List<ListedDomain>?> TryListAsync()
     {
         try
         {

@@ -19,7 +19,7 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
         if (guest.State is not (DefinitionReply.Running or DefinitionReply.Stopping))
         {
             throw Refusal.Conflict($"guest '{guest.Name}' is {guest.State}, so it cannot migrate. Start it with "
-                + $"'spm guest start {Shell.Word(guest.Name)} --on {Shell.Word(to ?? "auto")}'.");
+                + $"'spm guest start {Shell.Guest(guest.Name, guest.Uuid)} --on {Shell.Word(to ?? "auto")}'.");
         }
         await RefuseManagerAsync();
         var outcome = to is not null && hosts.Find(to).Name == guest.Host ? new(guest.Name, EvacuatedGuest.Stayed) { Host = guest.Host }
@@ -55,7 +55,7 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
             if (guest.State != DefinitionReply.Running)
             {
                 context.Note($"guest '{guest.Name}' is {guest.State}. To start it at home, run "
-                    + $"'spm guest start {Shell.Word(guest.Name)} --on {Shell.Word(home)}'");
+                    + $"'spm guest start {Shell.Guest(guest.Name, guest.Uuid)} --on {Shell.Word(home)}'");
                 continue;
             }
             outcomes.Add(await TryMoveAsync(hosts, guest, home));
@@ -87,7 +87,7 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
     async Task<EvacuatedGuest> MoveAsync(PoolLibvirt hosts, DefinitionReply guest, string? target)
     {
         var departure = await Departure.OpenAsync(context, hosts, guest.Host!);
-        var host = await departure.MigrateAsync(guest.Name, guest, target);
+        var host = await departure.MigrateAsync(new(guest.Uuid, guest.Name), guest, target);
         // The destination saves the arrival a moment later, and the user's next command depends on that.
         await using var node = context.Connect(nodes[0], PoolLibvirt.ReplyTimeout);
         for (var began = context.Clock.GetTimestamp(); context.Clock.GetElapsedTime(began) < ArrivalLimit;)

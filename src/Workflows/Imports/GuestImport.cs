@@ -166,7 +166,7 @@ sealed partial class GuestImport(WorkflowContext context, NodeClient node, Domai
     async Task CopyAsync(List<LocalDisk> disks, Dictionary<string, string> volumes, IProgress<double> progress)
     {
         // Include the guest's log, to which libvirt appends at each start, because a device has no reliable modification time.
-        List<DateTime> Times() => [.. disks.Select(disk => disk.Path).Append($"/var/log/libvirt/qemu/{guest.Name}.log")
+        List<DateTime> Times() => [.. disks.Select(disk => disk.Path).Append(LibvirtFiles.LogFile("", guest.Name))
             .Select(path => File.GetLastWriteTimeUtc(path))];
         var before = Times();
         foreach (var (index, disk) in disks.Index())

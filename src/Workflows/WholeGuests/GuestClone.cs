@@ -95,7 +95,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         if (guest.State is DefinitionReply.Moving or DefinitionReply.Damaged)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' was not cloned, because another operation on it is incomplete. "
-                + $"'spm guest info {Shell.Word(guest.Name)}' shows its state.");
+                + $"'spm guest info {Shell.Name(guest.Name)}' shows its state.");
         }
     }
 

@@ -44,7 +44,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             chosen.Add(disk.Top.Protected != true ? disk : throw DiskProtection.Refuse(disk.Name, disk.Top.Volume, "cannot be deleted"));
             var prefix = $"{disk.Name}@{SnapshotLabel.Replaced}";
             notes.AddRange(disk.Neighbors.Where(volume => volume.Alias?.StartsWith(prefix, StringComparison.Ordinal) == true).Select(kept =>
-                $"the content from before a restore stays in the pool. Delete it with 'spm disk delete {Shell.Word(kept.Alias!)}'"));
+                $"the content from before a restore stays in the pool. Delete it with 'spm disk delete {Shell.Name(kept.Alias!)}'"));
         }
         notes.ForEach(context.Note);
         return chosen;

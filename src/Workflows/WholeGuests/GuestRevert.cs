@@ -30,7 +30,7 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         }
         var archive = await PrepareAsync(await guest.ReadArchiveAsync(name), snapshot);
         var host = await guest.FindHostAsync();
-        await guest.ChangeDisksAsync($"spm snapshot revert --guest {guest.Word} {Shell.Word(name)}", host, snapshot.Disks,
+        await guest.ChangeDisksAsync($"spm snapshot revert --guest {guest.Word} {Shell.Name(name)}", host, snapshot.Disks,
             new RevertDiskRequest(name, request.DropInternalSnapshots));
         await DropLostEntriesAsync(snapshot);
         var after = await guest.AskAsync(host, node => node.Steps.EndRollbackAsync($"{guest.Reply.Uuid}", archive.Format()));
@@ -69,7 +69,7 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         if (!guest.Reply.Disks.Contains(disk.Id) && newer.Find(one => !IsOwn(one.Name, disk)) is { } foreign)
         {
             throw Refusal.Conflict($"disk '{disk.Name}' cannot be reverted, because it was detached, and has got snapshot '{foreign.Name}' "
-                + $"since. To give that up, run 'spm snapshot delete {Shell.Word(disk.Name)} {Shell.Word(foreign.Name)}'.");
+                + $"since. To give that up, run 'spm snapshot delete {Shell.Names(disk.Name, foreign.Name)}'.");
         }
         var lost = newer.Select(one => one.Volume).Append(chain.Volume);
         InternalSnapshots.RefuseLoss((chain.Internal ?? []).IntersectBy(lost, layer => layer.Volume), "the guest was not reverted");

@@ -17,7 +17,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
 
     public string Name => Reply.Name;
 
-    public string Word => Shell.Word(Name);
+    public string Word => Shell.Guest(Name, Reply.Uuid);
 
     public string Url => url;
 

@@ -3,6 +3,8 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using OvirtSpm.Contracts;
 using OvirtSpm.Linux.Processes;
+using OvirtSpm.SpmNode.Cli;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.Tests.Surface;
 
@@ -59,14 +61,46 @@ public sealed partial class MessageTests
     public async Task A_shell_reads_a_quoted_name_as_that_name(string name) =>
         Assert.Equal($"[{name}]", (await HostTool.RunAsync("bash", "bash", "-c", $"printf '[%s]' {Shell.Word(name)}")).Trim());
 
+    [Theory]
+    [InlineData("db", "db --force")]
+    [InlineData("-db", "--force -- -db")]
+    [InlineData("--json", "--force -- --json")]
+    [InlineData("@db", "@db --force")]
+    public void The_parser_finds_the_name_and_the_option_in_an_advised_command(string name, string advised)
+    {
+        Assert.Equal(advised, Shell.Name(name, "--force"));
+
+        var parsed = TypedCommand.Parse(SpmCommand.Create("guest"), ["guest", "stop", .. advised.Split(' ')]);
+
+        Assert.Null(UsageErrors.ReportOptionAsName(parsed));
+        Assert.Equal((name, true), (parsed.GetValue<string>("guest"), parsed.GetValue<bool>("--force")));
+    }
+
+    [Theory]
+    [InlineData("7", "[managedsave-remove][uuid-of-7]")]
+    [InlineData("--x", "[managedsave-remove][--domain][--x]")]
+    [InlineData("web 7", "[managedsave-remove][web 7]")]
+    public async Task An_advised_virsh_command_takes_no_name_for_an_id_or_an_option(string name, string arguments)
+    {
+        const string Virsh = """
+            virsh() {
+            if [ "$1" = list ]; then printf '%s\n' 'uuid-of-web web 7' 'uuid-of-7 7' 'uuid-of-77 77'; else printf '[%s]' "$@"; fi
+            }
+            """;
+
+        var ran = await HostTool.RunAsync("bash", "bash", "-c", $"{Virsh}; {Advice.DiscardSavedMemory(name).Trim('\'')}");
+
+        Assert.Equal(arguments, ran.Trim());
+    }
+
     /// <summary>A command after an opening quote or a colon, which may continue in the next string literal.</summary>
     [GeneratedRegex("""(?<!///.*)(?:'|: )(?:spm|virsh|systemctl|qemu-img|chown|chmod|u?mount|rm|mv|(?:lv|vg|pv)[a-z]+) """
         + """(?:\{(?<value>(?:[^{}"]|"[^"]*")*)\}|"\s*\+\s*\$?"|[^'"{\n])*""")]
     private static partial Regex Command();
 
     /// <summary>A quoted word, a part of the command itself, a number or a UUID.</summary>
-    [GeneratedRegex(@"^(Shell\.Word\(.*|string\.Join\(.*|\(.*|(\w+\.)*Word|word|kind|noun|format|command\.Name|(volume|top)\.Name"
-        + @"|[\w.]*(Id|Task|Uuid|uuid|Bytes))$", RegexOptions.Singleline)]
+    [GeneratedRegex(@"^(Shell\.(Word|Names?|Guest|Domain)\(.*|string\.Join\(.*|\(.*|(\w+\.)*Word|word|kind|noun|format"
+        + @"|command\.Name|(volume|top)\.Name|[\w.]*(Id|Task|Uuid|uuid|Bytes))$", RegexOptions.Singleline)]
     private static partial Regex Harmless();
 
     /// <summary>What any interpolated string takes: for each type the compiler calls another instance of the same generic method.</summary>

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.Workflows.Tests.Hosts;
@@ -17,6 +19,17 @@ public sealed class EvacuationTests
         Assert.Equal([new("web", true, true), new("db", true), new Guest("temporary")], pool.Libvirt.On("host2"));
         Assert.True(pool.Node.Hosts.IsInMaintenance);
         Assert.EndsWith("spm host maintenance host1 off", result.WayBack, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Guests_move_whatever_their_names_are()
+    {
+        await using var pool = await Pool.StartAsync();
+        Guest[] guests = [new("7", true, true), new(" web ", true, true), new("--live", true, true)];
+        pool.Libvirt.Add(guests);
+
+        Assert.Null((await pool.EvacuateAsync()).Failure);
+        Assert.Equal(guests, pool.Libvirt.On("host2"));
     }
 
     [Fact]
@@ -138,7 +151,10 @@ public sealed class EvacuationTests
             });
     }
 
-    sealed record Guest(string Name, bool IsPersistent = false, bool HasAutostart = false, bool CanMigrate = true, bool IsSaved = false);
+    sealed record Guest(string Name, bool IsPersistent = false, bool HasAutostart = false, bool CanMigrate = true, bool IsSaved = false)
+    {
+        public Guid Uuid => new(SHA256.HashData(Encoding.UTF8.GetBytes(Name))[..16]);
+    }
 
     /// <summary>Two hosts' libvirt, behind the virsh commands that an evacuation uses.</summary>
     sealed class ScriptedLibvirt
@@ -161,9 +177,9 @@ public sealed class EvacuationTests
                 var listed = guests.Where(one => one.IsPersistent || !words.Contains("--persistent"))
                     .Where(one => one.HasAutostart || !words.Contains("--autostart"))
                     .Where(one => one.IsSaved == words.Contains("--with-managed-save"));
-                return Task.FromResult(string.Join('\n', listed.Select(one => one.Name)));
+                return Task.FromResult(string.Join('\n', listed.Select(one => $"{one.Uuid} {one.Name}")));
             }
-            var guest = guests.Single(one => one.Name == words[Array.IndexOf(words, "--domain") + 1]);
+            var guest = guests.Single(one => $"{one.Uuid}" == words[Array.IndexOf(words, "--domain") + 1]);
             if (words[1] == "autostart")
             {
                 guests[guests.IndexOf(guest)] = guest with { HasAutostart = true };

@@ -126,7 +126,7 @@ function showMigration(guest) {
   confirm({
     title: `Migrate ${guest.name}`,
     text: 'A migration needs your SSH login to the hosts. Run this as root on any of them, and add --to HOST to choose the host:',
-    code: `spm guest migrate ${shellWord(guest.name)}`,
+    code: `spm guest migrate ${guest.name.startsWith('-') ? guest.key : shellWord(guest.name)}`,
   });
 }
 

@@ -17,5 +17,5 @@ static class Fragmentation
     public static string Advice(Guid volume, bool isFlat) => isFlat
         ? "To compact a flat volume, stop its guest and replace it with a copy, which has no snapshots: "
             + $"'spm volume create --from {Shell.Word(volume)} --flat'"
-        : $"Run 'spm volume compact {Shell.Word(volume)}'; it keeps the disk's snapshots, except for internal qcow2 ones";
+        : $"Run 'spm volume compact {Shell.Name(volume)}'; it keeps the disk's snapshots, except for internal qcow2 ones";
 }
