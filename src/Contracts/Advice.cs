@@ -21,8 +21,9 @@ static class Advice
     /// <remarks>Without --security-info, the definition would lose the passwords of its displays.</remarks>
     public static string MakePersistent(Guid uuid) => $"'virsh dumpxml {uuid} --security-info | virsh define /dev/stdin'";
 
-    /// <remarks>Without these options, libvirt refuses a guest with an NVRAM, and deletes the state of a TPM.</remarks>
-    public static string Undefine(string guest) => $"'virsh undefine {Shell.Domain(guest)} --keep-nvram --keep-tpm'";
+    /// <remarks>Without these options, libvirt refuses a guest with an NVRAM, snapshots or checkpoints, and deletes a TPM.</remarks>
+    public static string Undefine(string guest) =>
+        $"'virsh undefine {Shell.Domain(guest)} --keep-nvram --keep-tpm --snapshots-metadata --checkpoints-metadata'";
 
     public static string DiscardSavedMemory(string guest) => $"'virsh managedsave-remove {Shell.Domain(guest)}'";
 

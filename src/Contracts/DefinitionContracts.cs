@@ -157,7 +157,7 @@ public sealed record DefinitionStep(
     DefinitionAction Action, string Guest, string? Xml = null, byte[]? Data = null, IReadOnlyList<string>? Names = null,
     bool Direct = false)
 {
-    /// <summary>Unregisters a guest even if its rollback is incomplete.</summary>
+    /// <summary>Unregisters a guest even if it has snapshots, or its rollback is incomplete.</summary>
     public bool Force { get; init; }
 
     /// <summary>For <see cref="DefinitionAction.Sources"/>: the XML of many guests, in place of <see cref="Xml"/>.</summary>

@@ -101,6 +101,9 @@ public enum RecordAction
 
     /// <summary>Saves the edits of the guest on this host without the usual pause.</summary>
     SaveEdits,
+
+    /// <summary>Changes nothing, and fails if this host would refuse to undefine the guest.</summary>
+    CheckUndefine,
 }
 
 /// <summary>A step of an operation on a whole guest. Only nodes send it.</summary>
@@ -121,4 +124,7 @@ public sealed record HostLoadReply(int Guests, long UsedBytes, long FreeBytes, l
 
     /// <summary>H24: why only an admin may start guests there.</summary>
     public string? Objection { get; init; }
+
+    /// <summary>An operator may start the named guest there despite the objection, because libvirt has its definition.</summary>
+    public bool? AdmitsOperator { get; init; }
 }

@@ -5,7 +5,7 @@ static class GuestVolumeRules
 {
     public static VolumeInfo Disk(VolumeInfo volume) => volume.Slot.Guest() is null ? volume : throw new Refusal(
         RefusalCode.Denied, $"volume {volume.Name} is not a disk: it holds the definition of guest '{GuestLabel.NameOf(volume)}'. "
-        + "An admin changes it with 'spm guest register', and removes it with 'spm guest unregister'.");
+        + "An admin changes it with 'spm guest register', and removes it with 'spm guest delete'.");
 
     /// <summary>The source of a move supplies the slot, and an operator chooses the source.</summary>
     public static void Admit(ImageOrigin origin)

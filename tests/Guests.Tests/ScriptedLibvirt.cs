@@ -38,7 +38,14 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     public Task<IReadOnlyList<string>> NamesAndUuidsAsync() =>
         Task.FromResult<IReadOnlyList<string>>([.. Defined.SelectMany(domain => new[] { domain.Name, $"{domain.Uuid}" })]);
 
-    public Task<DomainXml> DefinitionAsync(string guest) => Task.FromResult(DomainXml.Parse($"{Find(guest).Root}"));
+    /// <summary>Gets the name or UUID of each definition that is read, and may fail that call.</summary>
+    public Action<string> BeforeRead { get; set; } = _ => { };
+
+    public Task<DomainXml> DefinitionAsync(string guest)
+    {
+        BeforeRead(guest);
+        return Task.FromResult(DomainXml.Parse($"{Find(guest).Root}"));
+    }
 
     public async Task<DomainXml?> StoredAsync(Guid guest) =>
         Defined.Any(domain => domain.Uuid == guest) ? await DefinitionAsync($"{guest}") : null;
@@ -56,8 +63,21 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public Task UndefineAsync(Guid guest)
     {
-        Undefine(Find($"{guest}").Name);
+        var name = Find($"{guest}").Name;
+        if (Directory.Exists(LibvirtFiles.SnapshotFolder(root, name)))
+        {
+            throw Refusal.Conflict("virsh refused: cannot delete inactive domain with 1 snapshots");
+        }
+        Undefine(name);
         return world.StepAsync("libvirt undefines a domain");
+    }
+
+    public Task UndefineWithSnapshotsAsync(Guid guest)
+    {
+        var name = Find($"{guest}").Name;
+        Directory.CreateDirectory(LibvirtFiles.SnapshotFolder(root, name)).Delete(recursive: true);
+        Directory.CreateDirectory(LibvirtFiles.CheckpointFolder(root, name)).Delete(recursive: true);
+        return UndefineAsync(guest);
     }
 
     /// <summary>Calls the hook for a domain that libvirt is asked to start.</summary>

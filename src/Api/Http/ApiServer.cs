@@ -99,7 +99,7 @@ static class ApiServer
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
         AttachmentRoutes.Map(app, node, settings.Guests);
-        DefinitionRoutes.Map(app, node);
+        DefinitionRoutes.Map(app, node, settings.Guests);
         GuestControlRoutes.Map(app, node, settings.Guests);
         RestartRoutes.Map(app, node);
         TransferRoutes.Map(app, node, settings.Memory);

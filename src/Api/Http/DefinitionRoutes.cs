@@ -19,25 +19,34 @@ static class DefinitionRoutes
     public static Refusal NoGuests => Refusal.Unsupported(
         "guests are registered in a domain on a LUN or in a directory. Choose one with --domain.");
 
-    public static void Map(WebApplication app, INodeService node)
+    public static void Map(WebApplication app, INodeService node, IWholeGuests? wholeGuests)
     {
         IGuestDefinitions Definitions() => node.Definitions ?? throw NoGuests;
         var steps = new DefinitionSteps(step => Definitions().StepAsync(step));
+        async Task<DefinitionStepReply> RunAsync(DefinitionStep step, HttpRequest http)
+        {
+            var definitions = Definitions();
+            if (step is { Action: DefinitionAction.Unregister, Force: false } && wholeGuests is not null)
+            {
+                await wholeGuests.DropLostSnapshotsAsync(DiskRoutes.Who(http), step.Guest ?? "");
+            }
+            return await definitions.StepAsync(step);
+        }
 
         app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
                 ApiServer.Audited(node, http, steps.RegisterAsync(guest, request?.Xml, request?.Restart)));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
-            ApiServer.Audited(node, http, steps.UnregisterAsync(guest, force == true)));
+            ApiServer.Audited(node, http, new DefinitionSteps(step => RunAsync(step, http)).UnregisterAsync(guest, force == true)));
         // An archive needs a larger BodyLimit than the other requests.
         app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
-            (DefinitionStep step, HttpRequest http) => StepAsync(node, Definitions, step, http));
+            (DefinitionStep step, HttpRequest http) => StepAsync(node, RunAsync, step, http));
     }
 
     /// <summary>Only a step that registers or removes a guest is an event. The others are parts of another operation.</summary>
     static async Task<DefinitionStepReply> StepAsync(
-        INodeService node, Func<IGuestDefinitions> guests, DefinitionStep step, HttpRequest http)
+        INodeService node, Func<DefinitionStep, HttpRequest, Task<DefinitionStepReply>> run, DefinitionStep step, HttpRequest http)
     {
         if (step.Action is DefinitionAction.Find or DefinitionAction.CheckVacancy or DefinitionAction.Sources
             or DefinitionAction.Use or DefinitionAction.Users or DefinitionAction.Records or DefinitionAction.RanLast
@@ -46,7 +55,7 @@ static class DefinitionRoutes
             // These steps only read, although their route is a PUT.
             Audit.Suppress(http.HttpContext);
         }
-        var reply = await guests().StepAsync(step);
+        var reply = await run(step, http);
         if (step.Action is DefinitionAction.Restore or DefinitionAction.Register or DefinitionAction.Unregister
             or DefinitionAction.Receive or DefinitionAction.Drop or DefinitionAction.BeginRollback or DefinitionAction.EndRollback)
         {

@@ -58,7 +58,7 @@ static class GuestControlRoutes
         });
         app.MapPost($"{Guest}/steps", Role.Admin, "guest {action} '{guest}'", (string guest, RecordStep step, HttpRequest http) =>
         {
-            if (step.Action is RecordAction.Read or RecordAction.Check or RecordAction.SaveEdits)
+            if (step.Action is RecordAction.Read or RecordAction.Check or RecordAction.CheckUndefine or RecordAction.SaveEdits)
             {
                 Audit.Suppress(http.HttpContext);
             }

@@ -12,6 +12,9 @@ interface IWholeGuests
     /// <summary>Before a start on this host: has the guest's former host save its edits, if that answers.</summary>
     Task FetchEditsAsync(Caller caller, string guest);
 
+    /// <summary>Before a guest is unregistered: drops the entries of the snapshots that none of its disks has any more.</summary>
+    Task DropLostSnapshotsAsync(Caller caller, string guest);
+
     /// <summary>Sends a change of a guest's drives to the guest's own host.</summary>
     /// <returns>Null if this host is to make the change.</returns>
     Task<PlugDiskReply?> PassOnAsync(Caller caller, PlugDiskRequest request);

@@ -21,7 +21,7 @@ sealed class GuestRecords(
                 guest = await PutSnapshotAsync(guest, new(name, host.Clock.GetUtcNow(), step.Disks), notes);
                 break;
             case RecordAction.DropSnapshot:
-                guest = await store.ChangeAsync(guest, now => WithSnapshots(Readable(now), Others(Readable(now), name)));
+                guest = await store.ChangeAsync(guest, now => WithoutSnapshot(Readable(now), name, step.Disks));
                 break;
             case RecordAction.ReadArchive:
                 var record = Readable(guest);
@@ -37,6 +37,9 @@ sealed class GuestRecords(
                 break;
             case RecordAction.Undefine:
                 await removal.UndefineAsync(RequireBlocked(guest), notes);
+                break;
+            case RecordAction.CheckUndefine:
+                await removal.CheckAsync(guest);
                 break;
             case RecordAction.SaveEdits:
                 await tidying.TrySaveEditsAsync(guest);
@@ -60,6 +63,17 @@ sealed class GuestRecords(
 
     static GuestRecord WithSnapshots(GuestRecord record, List<StoredSnapshot> snapshots) =>
         record with { Snapshots = snapshots is [] ? null : snapshots };
+
+    /// <param name="disks">The entry stays if it has others, because the snapshot was then taken again. Null drops any.</param>
+    static GuestRecord? WithoutSnapshot(GuestRecord record, string name, IReadOnlyDictionary<string, DateTimeOffset>? disks)
+    {
+        var present = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == name)?.Entry.Disks;
+        if (disks is not null && present?.ToHashSet().SetEquals(disks) != true)
+        {
+            return null;
+        }
+        return WithSnapshots(record, Others(record, name));
+    }
 
     async Task<RegisteredGuest> PutSnapshotAsync(RegisteredGuest guest, SnapshotEntry entry, GuestNotes notes)
     {

@@ -21,7 +21,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
     public GuestRecord Valid => Record switch
     {
         null => throw Refusal.Damaged($"the stored definition of guest '{Name}' is damaged or incomplete. Run 'spm guest register {Word}' "
-            + "on the host that ran it last, or unregister it and restore it from a backup."),
+            + $"on the host that ran it last, or restore it with 'spm guest restore DIRECTORY {Word} --in-place'."),
         { Unfinished: { } command } => throw Refusal.Conflict($"guest '{Name}' is being reverted or deleted. If that was interrupted, "
             + $"repeat '{command}'."),
         { IsRollingBack: true } => throw Refusal.Conflict($"guest '{Name}' is being restored from a backup. If that was interrupted, "

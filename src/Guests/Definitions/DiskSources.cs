@@ -51,8 +51,8 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
                 }
                 var source = found.TryGetValue(disk.Target, out var one) ? one.Source
                     : throw Refusal.NotFound($"{disk.Target} of guest '{copy.Name}', the disk '{reference.Alias}' with image "
-                        + $"{reference.Image}, is in no domain of this host. Restore it, register the guest without it, or run "
-                        + $"'spm guest unregister {Shell.Name(copy.Name)}'.");
+                        + $"{reference.Image}, is in no domain of this host. Restore it, or register a definition without it: "
+                        + $"'spm guest register {Shell.Name(copy.Name, "--file FILE")}'.");
                 DriveEntry.ReplaceDrive(copy, disk, XElement.Parse(source.Local), IdOf(source));
             }
         });

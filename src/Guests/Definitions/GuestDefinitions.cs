@@ -50,8 +50,9 @@ sealed class GuestDefinitions : IGuestDefinitions
         var starts = new GuestStarts(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
-        var records = new GuestRecords(host, store, inventory, export, restoration, new(restoration, local, kept, folder), tidying, folder);
-        var admission = new GuestAdmission(host, sources, Restarts.Room, Restarts.Fit);
+        var removal = new GuestRemoval(host, restoration, local, kept, folder);
+        var records = new GuestRecords(host, store, inventory, export, restoration, removal, tidying, folder);
+        var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
         Control = new(host, store, locator, doubles, starts, shutdown, new(host, store, folder), records, admission, local, folder);
     }
 

@@ -114,7 +114,7 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
 
     static IEnumerable<Guid> IdsOf(DomainXml portable) => RunDisks.Of(portable).Append(portable.Uuid);
 
-    static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
+    public static Refusal SeveralRecords(string guest) => Refusal.Conflict($"guest '{guest}' is registered in several domains, {Cause}. "
         + $"Remove the outdated record with 'spm guest unregister {Shell.Name(guest, "--domain DOMAIN")}'.");
 
     /// <param name="names">The disk's name in each domain. Only the user knows which one is outdated.</param>

@@ -13,6 +13,7 @@ namespace OvirtSpm.Guests.Definitions;
 /// .DOMAIN.boot    the last boot for which that domain's node has handled autostart
 /// kept/           the archives of <see cref="KeptGuests"/>
 /// .UUID.defined   the fingerprint of libvirt's definition directly after the node wrote it
+/// .UUID.renamed   a <see cref="RenameNote"/>
 /// .ID.double      a mark of <see cref="DoubleMarks"/>
 /// </code></remarks>
 /// <param name="PrivateRoot">The prefix of libvirt's paths while the node has no libvirt; empty for the host's services.</param>
@@ -95,8 +96,11 @@ sealed record GuestFolder(string Location, string PrivateRoot, bool MayUseLibvir
 
     public bool HasManagedSave(string name) => File.Exists(LibvirtFiles.SaveFile(Root, name));
 
+    /// <summary>Whether libvirt has snapshots or checkpoints of its own, which go with the definition.</summary>
     public bool HasLibvirtSnapshots(string name) =>
-        LibvirtFiles.SnapshotFolder(Root, name) is var path && Directory.Exists(path) && Directory.EnumerateFiles(path).Any();
+        HasFiles(LibvirtFiles.SnapshotFolder(Root, name)) || HasFiles(LibvirtFiles.CheckpointFolder(Root, name));
+
+    static bool HasFiles(string path) => Directory.Exists(path) && Directory.EnumerateFiles(path).Any();
 
     /// <summary>H10: refuses a start for which no node has begun a run, if the guest is registered.</summary>
     public void RefuseRegistered(DomainXml starting)

@@ -12,17 +12,16 @@ sealed class GuestRestoration(
         var known = folder.HasLibvirt ? await folder.Libvirt.NamesAndUuidsAsync() : [];
         foreach (var name in new[] { guest.Name, $"{guest.Uuid}" })
         {
-            var (word, undefine) = (Shell.Word(name), Advice.Undefine(name));
             // An interrupted restore may have left an empty volume.
             if (await locator.FindAsync(name) is { } found && (found.Own is not { Record: null } || found.Guest.Name != guest.Name))
             {
-                throw Refusal.Conflict($"the pool already has the guest '{name}'. Roll it back with --in-place, restore a copy with "
-                    + $"another --name, or remove it with 'spm guest unregister {word}' and {undefine}.");
+                throw Refusal.Conflict($"the pool already has the guest '{name}'. Roll it back with --in-place, or restore a copy "
+                    + "with another --name.");
             }
             if (known.Contains(name))
             {
                 throw Refusal.Conflict($"libvirt on this host already has the guest '{name}'. Restore a copy with another --name, or "
-                    + $"remove that guest with {undefine}.").Because(VolumeOps.UniqueNames.InUse);
+                    + $"remove that guest with {Advice.Undefine(name)}.").Because(VolumeOps.UniqueNames.InUse);
             }
         }
         var placed = PortableXml.Edit(guest, copy => FirmwareFiles.UseDefaults(copy));

@@ -46,7 +46,7 @@ sealed class GuestRuns(
         Close(guest.Uuid);
         var (judged, files, notes) = (guest.Valid, FirmwareFiles.Of(starting, folder.Root), new GuestNotes());
         await doubles.RefuseAsync(guest);
-        var attached = RunDisks.Of(await sources.MakePortableAsync(starting));
+        var attached = await runDisks.OfStartAsync(guest, starting);
         await RequireStartableAsync(guest, starting, attached);
         folder.RefuseSharedNvram(starting);
         var restart = RestartNote.Read(folder, guest.Uuid);
@@ -309,8 +309,8 @@ sealed class GuestRuns(
         var registered = await formerRecords.WritableIdsAsync(guest.Definition);
         if (attached is [] && registered is [])
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool, so it could run twice. Attach one, or run "
-                + $"'spm guest unregister {guest.Word}'.");
+            throw Refusal.Conflict($"guest '{guest.Name}' has no writable disk in the pool, so it could run twice. Attach one with "
+                + $"'spm guest attach {guest.Word} DISK'.");
         }
         if (await sources.UseAsync(guest.Uuid) is not { Writes: true } || !attached.Intersect(registered).Any())
         {

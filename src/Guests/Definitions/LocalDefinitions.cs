@@ -52,7 +52,20 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
 
     /// <summary>Whether this host's definition is some revision of the pool's, without edits or an external snapshot.</summary>
     public async Task<bool> IsPlainCopyAsync(RegisteredGuest guest) => await FindAsync(guest) is { } local
-        && PortableXml.RevisionOf(local) is not null && !local.Disks.Any(IsCovered) && await EditsOfAsync(guest, local) is null;
+        && PortableXml.RevisionOf(local) is not null && !local.Disks.Any(Overlays.Covers) && await EditsOfAsync(guest, local) is null;
+
+    /// <summary>H24: whether <see cref="DefineAsync"/> would give libvirt no XML from the record that it does not have yet.</summary>
+    /// <remarks>The revision alone proves nothing, because whoever can write the storage can keep it.</remarks>
+    public async Task<bool> HasDefinitionOfAsync(RegisteredGuest guest)
+    {
+        if (await FindAsync(guest) is not { } local || PortableXml.RevisionOf(local) is not { } revision)
+        {
+            return false;
+        }
+        var content = PortableXml.Fingerprint(guest.Definition);
+        return revision.EndsWith($"-{content}", StringComparison.Ordinal)
+            || PlainFingerprint(await sources.MakePortableAsync(local)) == PlainFingerprint(guest.Definition);
+    }
 
     /// <summary>Brings libvirt's definition up to date. Unsaved edits of the current revision stay, as for <c>virsh start</c>.</summary>
     /// <param name="dropsOverlays">Also replaces a definition with an external snapshot, whose file stays.</param>
@@ -65,14 +78,17 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         {
             throw Refusal.Conflict($"{clash}.");
         }
-        var covered = local?.Disks.FirstOrDefault(IsCovered);
+        var covered = local?.Disks.FirstOrDefault(Overlays.Covers);
         var edited = keepsEdits && !(dropsOverlays && covered is not null) ? await EditedAsync(guest, local) : null;
-        if (edited is null && covered is not null && !dropsOverlays)
+        var keepsOverlays = covered is not null && !dropsOverlays;
+        if (keepsOverlays && edited is null && !await HasCurrentOverlaysAsync(guest, local!))
         {
-            throw Refusal.Conflict($"{covered.Target} of domain '{guest.Name}' has an external snapshot on this host, which the pool's "
-                + $"definition would drop. Run 'spm guest unregister {guest.Word}', start the guest, and merge the snapshot.");
+            throw Refusal.Conflict($"{covered!.Target} of domain '{guest.Name}' has the external snapshot {covered.Layers[0].Path} on "
+                + "this host, but the pool's guest has changed since. To leave that file unused, run "
+                + $"{Advice.RemoveDrive($"{guest.Uuid}", covered.Target)}, and repeat the command.");
         }
         var next = await sources.RenderAsync(edited ?? guest.Definition, guest.Valid.Revision);
+        next = keepsOverlays ? Overlays.Carry(local!, next) : next;
         // H12: these edits were made to an earlier revision, or a file replaces them.
         if (edited is null && local is not null && await EditsOfAsync(guest, local) is { } dropped)
         {
@@ -80,7 +96,10 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
                 + $"kept in {kept.Keep(dropped, FirmwareState.Empty)}");
         }
         await folder.Libvirt.DefineAsync(next);
-        await (edited is null ? AcceptAsync(guest) : Task.CompletedTask);
+        if (edited is null && !keepsOverlays)
+        {
+            await AcceptAsync(guest);
+        }
         return edited is not null;
     }
 
@@ -144,8 +163,17 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
 
     List<DomainXml> Definitions() => LibvirtFiles.In(LibvirtFiles.DefinitionFolder(folder.Root), "*.xml");
 
-    static bool IsCovered(DomainDisk disk) => disk.Layers is [var top, ..] && !DiskPaths.EndsWithUuid(top.Path)
-        && disk.Layers.Any(layer => DiskPaths.EndsWithUuid(layer.Path));
+    /// <summary>H32: whether the external snapshots have the guest's newest data, and lie on the disks of the pool's definition.</summary>
+    async Task<bool> HasCurrentOverlaysAsync(RegisteredGuest guest, DomainXml local)
+    {
+        var covered = local.Disks.Where(Overlays.Covers).ToList();
+        var below = await sources.MakePortableAsync(Overlays.Remove(local));
+        return covered.Exists(disk => disk.Layers[0].Path == guest.Valid.Outside)
+            && covered.TrueForAll(disk => DiskAt(below, disk.Target) is { } id && id == DiskAt(guest.Definition, disk.Target));
+    }
+
+    static Guid? DiskAt(DomainXml portable, string target) =>
+        PortableXml.WritableReferences(portable).FirstOrDefault(disk => disk.Target == target)?.Id;
 
     async Task<DomainXml?> EditedAsync(RegisteredGuest guest, DomainXml? local) =>
         local is not null && PortableXml.RevisionOf(local) == guest.Valid.Revision ? await EditsOfAsync(guest, local) : null;

@@ -68,7 +68,7 @@ sealed class LocalTidying(
         {
             return $"it has saved memory here, which {Advice.DiscardSavedMemory(guest.Name)} discards";
         }
-        return folder.HasLibvirtSnapshots(guest.Name) ? "libvirt has snapshots of it here" : null;
+        return folder.HasLibvirtSnapshots(guest.Name) ? "libvirt has snapshots or checkpoints of it here" : null;
     }
 
     /// <returns>False if a later attempt may succeed.</returns>

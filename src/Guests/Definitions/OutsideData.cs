@@ -9,12 +9,10 @@ sealed class OutsideData(GuestFolder folder)
 {
     readonly ConcurrentDictionary<Guid, (DateTime Written, string? Drive)> checks = [];
 
-    public static string Advice(string guest, string host)
-    {
-        var word = Shell.Word(guest);
-        return $"On '{host}', run 'spm guest unregister {word}', start the guest with virsh, merge or import that drive, and register the "
-            + $"guest again. 'spm guest start {word} --force' gives that data up";
-    }
+    public static string Advice(string guest, string host, string drive) =>
+        $"On '{host}', merge an external snapshot with 'spm guest start {Shell.Name(guest)}' and then "
+        + $"{Contracts.Advice.MergeExternalSnapshot(guest, drive)}, or move another drive into the pool with "
+        + $"'spm guest import {Shell.Name(guest)}'. 'spm guest start {Shell.Name(guest, "--force")}' gives that data up";
 
     /// <summary>Only the guest's own host may have a definition that still names the drive.</summary>
     public static void RefuseElsewhere(RegisteredGuest guest, string self)
@@ -22,7 +20,7 @@ sealed class OutsideData(GuestFolder folder)
         if (guest.Valid is { Outside: { } drive, Host: { } host } && host != self)
         {
             throw Refusal.Conflict($"the newest data of guest '{guest.Name}' is not in the pool, but in {drive} on '{host}'. "
-                + $"{Advice(guest.Name, host)}.");
+                + $"{Advice(guest.Name, host, drive)}.");
         }
     }
 

@@ -32,8 +32,7 @@ sealed class Registration(
         if (found?.Guest is { } other && (other.Name, other.Uuid) != (domain.Name, domain.Uuid))
         {
             throw Refusal.Conflict($"the pool has the guest '{other.Name}' with UUID {other.Uuid}, and this one is '{domain.Name}' with "
-                + $"{domain.Uuid}. {DefinitionClashes.LeftoverAdvice(domain.Uuid)}. Otherwise choose another name and UUID, or "
-                + $"run 'spm guest unregister {Shell.Name(other.Name)}' first.");
+                + $"{domain.Uuid}. {DefinitionClashes.LeftoverAdvice(domain.Uuid)}. Otherwise choose another name and UUID.");
         }
         if (found?.Node is { } owner)
         {
@@ -52,17 +51,24 @@ sealed class Registration(
         var files = FirmwareFiles.Of(portable, folder.Root);
         files.Read();
         var running = await local.RunningAsync(portable);
+        var former = stored is null ? RenameNote.Read(folder, domain.Uuid) : null;
         var guest = await runs.RegisterAsync(found?.Own ?? await store.CreateAsync(portable), portable, running, notes, async now =>
         {
             gate.RequireCurrent(now, domain, portable, isFile: step.Xml is not null);
             var revised = await gate.ReviseAsync(now.Record is null ? null : now.Valid, portable, notes);
             var isMarkedInFile = step.Xml is not null && RestartMark.IsIn(portable);
+            revised = former is null ? revised : WithSettingsOf(former, revised);
             return RestartMark.With(revised, step.Restart ?? (isMarkedInFile || RestartMark.IsIn(revised)));
         });
+        RenameNote.Delete(folder, guest.Uuid);
+        if (former is { IsStopWanted: true })
+        {
+            guest = await store.ChangeAsync(guest, now => now.Valid with { IsStopWanted = true });
+        }
         if (files.Parts.Any(part => FirmwareOrigin.Of(guest.Valid, part) is null))
         {
             notes.Warnings.Add("the guest has no TPM state or no UEFI variables yet, so its next start creates them. If it has run with "
-                + "them on another host, unregister it, and register it there");
+                + $"them on another host, start it there first with 'spm guest start {guest.Word} --on HOST'");
         }
         notes.Warnings.AddRange(step.Restart == true ? AllowedHosts.NotesOnMarking(guest) : []);
         if (await local.FindAsync(guest) is not null)
@@ -77,13 +83,20 @@ sealed class Registration(
     }
 
     /// <summary>Turns the guest into an ordinary domain of this host's libvirt, and keeps its record in case that fails.</summary>
-    /// <param name="force">Gives up an incomplete rollback.</param>
+    /// <param name="force">Gives up an incomplete rollback, and the definitions and firmware state of the snapshots.</param>
     public async Task<DefinitionReply> UnregisterAsync(RegisteredGuest guest, bool force)
     {
         var notes = new GuestNotes();
+        CheckRollback(guest, force, notes);
+        GiveUpSnapshots(guest, force, notes);
+        RenameNote.Delete(folder, guest.Uuid);
+        return await RemoveAsync(guest, notes);
+    }
+
+    async Task<DefinitionReply> RemoveAsync(RegisteredGuest guest, GuestNotes notes)
+    {
         if (guest.Record is { } record)
         {
-            CheckRollback(guest, force, notes);
             guest = guest with { Record = record with { IsMoving = false, IsRollingBack = false, Unfinished = null } };
             await runDisks.RefuseOtherWriterAsync(record);
             // H12: this may be the only definition.
@@ -109,7 +122,7 @@ sealed class Registration(
     }
 
     /// <summary>Removes one of two records. libvirt's definition, the firmware files and the run belong to the one that stays.</summary>
-    /// <param name="force">Gives up an incomplete rollback.</param>
+    /// <inheritdoc cref="UnregisterAsync"/>
     public async Task<DefinitionReply> DropDoubleAsync(RegisteredGuest guest, bool force)
     {
         var notes = new GuestNotes();
@@ -121,6 +134,7 @@ sealed class Registration(
             {
                 await runDisks.RefuseOtherWriterAsync(record);
                 RefuseRunning(guest);
+                GiveUpSnapshots(guest, force, notes);
             }
             notes.Kept.Add(kept.Keep(record));
         }
@@ -194,19 +208,13 @@ sealed class Registration(
         }
         // A definition that cannot be registered must not cost the guest its record.
         await gate.CheckAsync(await sources.MakePortableAsync(domain), isFromLibvirt: true, new GuestNotes());
-        var removed = await UnregisterAsync(guest, force: false);
+        CheckRollback(guest, force: false, new GuestNotes());
+        RenameNote.Write(folder, guest);
+        var removed = await RemoveAsync(guest, new GuestNotes());
         DefinitionReply registered;
         try
         {
-            registered = await RegisterAsync(step with { Restart = step.Restart ?? RestartMark.IsIn(guest.Record) });
-            if (guest.Record is { } former && await store.FindAsync(name) is { } renamed)
-            {
-                await store.ChangeAsync(renamed, now => now.Valid with
-                {
-                    StartsAtBoot = former.StartsAtBoot, Order = former.Order, Hosts = former.Hosts, IsStopWanted = former.IsStopWanted,
-                    Home = former.Home, Snapshots = former.Snapshots,
-                });
-            }
+            registered = await RegisterAsync(step);
         }
         catch (Refusal failed)
         {
@@ -218,6 +226,30 @@ sealed class Registration(
             Warnings = [renaming, .. removed.Warnings ?? [], .. registered.Warnings ?? []],
             Kept = [.. removed.Kept ?? [], .. registered.Kept ?? []],
         };
+    }
+
+    static GuestRecord WithSettingsOf(GuestRecord former, GuestRecord record) => RestartMark.With(record, RestartMark.IsIn(former)) with
+    {
+        StartsAtBoot = former.StartsAtBoot, Order = former.Order, Hosts = former.Hosts, Home = former.Home, Snapshots = former.Snapshots,
+    };
+
+    /// <summary>H33: only the record has the definitions and firmware state of the guest's snapshots.</summary>
+    void GiveUpSnapshots(RegisteredGuest guest, bool force, GuestNotes notes)
+    {
+        var snapshots = guest.Record?.Snapshots ?? [];
+        if (snapshots is [var oldest, ..] && !force)
+        {
+            var names = Health.Words.Names([.. snapshots.Select(one => one.Entry.Name)]);
+            throw Refusal.Conflict($"guest '{guest.Name}' stays registered, because its snapshots would lose their definitions, UEFI "
+                + $"variables and TPM: {names}. Delete each, as with 'spm snapshot delete --guest {guest.Word} "
+                + $"{Shell.Name(oldest.Entry.Name)}', or use --force.");
+        }
+        foreach (var snapshot in snapshots)
+        {
+            var archive = GuestArchive.Read(snapshot.Unpack());
+            notes.Warnings.Add($"snapshot '{snapshot.Entry.Name}' now has only disks. Its definition and firmware state are kept in "
+                + kept.Keep(archive.Definition, archive.Firmware));
+        }
     }
 
     void RefuseRunning(RegisteredGuest guest)
@@ -246,7 +278,7 @@ sealed class Registration(
         if (!force)
         {
             throw Refusal.Conflict($"{mixture}. Run 'spm guest restore DIRECTORY {guest.Word} --in-place' with any of its "
-                + $"backups. If none is left, 'spm guest unregister {guest.Word} --force' keeps the disks as they are.");
+                + "backups. If none is left, --force keeps the disks as they are.");
         }
         notes.Warnings.Add($"{mixture}. 'spm disk list' shows the previous content of a replaced disk as NAME@replaced-ID");
     }

@@ -22,6 +22,19 @@ sealed class RunDisks(AttachmentService disks, DiskSources sources)
         return record.RunDisks ?? Of(await sources.MakePortableAsync(DomainXml.Parse(record.Xml)));
     }
 
+    /// <summary>A registered disk counts below an external snapshot too, so that the guest can start and merge that.</summary>
+    public async Task<List<Guid>> OfStartAsync(RegisteredGuest guest, DomainXml starting)
+    {
+        var attached = Of(await sources.MakePortableAsync(starting));
+        // H32: a run on another host has outdated the external snapshots on this one.
+        if (!starting.Disks.Any(Overlays.Covers) || guest.Valid.Host != host.Membership.Identity.Name)
+        {
+            return attached;
+        }
+        var below = Of(await sources.MakePortableAsync(Overlays.Remove(starting)));
+        return [.. attached.Union(below.Intersect(Of(guest.Definition)))];
+    }
+
     /// <summary>Proves that the record's open run, if it has one, cannot write any more.</summary>
     /// <param name="attached">The disks that this host has just attached for writing.</param>
     public async Task TakeAsync(GuestRecord record, IReadOnlyList<Guid> attached)

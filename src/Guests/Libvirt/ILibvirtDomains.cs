@@ -41,6 +41,9 @@ interface ILibvirtDomains
     /// <summary>Removes a definition, and leaves its NVRAM.</summary>
     Task UndefineAsync(Guid guest);
 
+    /// <summary>The same for a guest that is being deleted: libvirt's snapshots and checkpoints go too.</summary>
+    Task UndefineWithSnapshotsAsync(Guid guest);
+
     Task StartAsync(Guid guest);
 
     /// <summary>Kills the guest's QEMU.</summary>

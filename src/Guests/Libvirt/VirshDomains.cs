@@ -35,6 +35,9 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task UndefineAsync(Guid guest) => Virsh.RunAsync("undefine", $"{guest}", "--keep-nvram");
 
+    public Task UndefineWithSnapshotsAsync(Guid guest) =>
+        Virsh.RunAsync("undefine", $"{guest}", "--keep-nvram", "--snapshots-metadata", "--checkpoints-metadata");
+
     public Task StartAsync(Guid guest) => Virsh.RunAsync("start", $"{guest}");
 
     public Task DestroyAsync(Guid guest) => Virsh.RunAsync("destroy", $"{guest}");

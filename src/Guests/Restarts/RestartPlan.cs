@@ -85,7 +85,7 @@ static class RestartPlan
         // H32: even its own host would get the pool's definition.
         if (guest.Outside is { } drive)
         {
-            return $"its newest data is not in the pool, but in {drive}. {OutsideData.Advice(guest.Name, guest.Host)}";
+            return $"its newest data is not in the pool, but in {drive}. {OutsideData.Advice(guest.Name, guest.Host, drive)}";
         }
         if (RestartAttempt.AreExhausted(guest.Attempts))
         {

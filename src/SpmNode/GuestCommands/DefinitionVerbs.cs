@@ -41,7 +41,10 @@ static class DefinitionVerbs
 
     public static Command Unregister()
     {
-        var force = new Option<bool>("--force") { Description = "give up an interrupted restore in place, and keep the disks as they are" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "give up the definitions and firmware state of its snapshots, and an interrupted restore in place",
+        };
         var command = Verb(
             "unregister",
             "Remove a guest's definition from the pool. It keeps its disks, and becomes an ordinary libvirt domain of the host.",

@@ -29,7 +29,7 @@ static class DefinitionMove
         }
         if (own?.State != DefinitionReply.Moving && there is { State: DefinitionReply.Running or DefinitionReply.Stopped })
         {
-            throw Refusal.Conflict($"the target domain already has the guest '{there.Name}'. Unregister one of the two.");
+            throw Guests.Definitions.GuestDoubles.SeveralRecords(there.Name);
         }
         var record = await inSource.LeaveAsync(guest);
         try

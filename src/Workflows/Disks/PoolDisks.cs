@@ -38,6 +38,9 @@ sealed class PoolDisks
 
     public IReadOnlyList<PlacedDisk> All { get; }
 
+    /// <summary>Whether every domain has answered.</summary>
+    public bool IsComplete => Array.TrueForAll(domains, domain => domain.Failure is null);
+
     public static async Task<PoolDisks> ReadAsync(WorkflowContext context, TimeSpan? timeout = null) => new(await DomainQuery.AskAsync(
         context.Connect, context.Domains.All, node => node.AskAsync(ListVolumesRequest.WithoutSizes), timeout ?? DomainQuery.ScanTimeout));
 

@@ -10,7 +10,7 @@ sealed class HostLoads(WorkflowContext context, string url)
     /// <summary>A host needs up to 3 s to find that its libvirt is silent.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>H24: only the hosts that receive restarted guests may be chosen.</summary>
+    /// <summary>H24: only the hosts that receive restarted guests, or have the definition, may be chosen.</summary>
     public bool NeedsAdmission { get; init; }
 
     /// <param name="guest">A registered guest whose needs are compared with each host.</param>
@@ -54,11 +54,15 @@ sealed class HostLoads(WorkflowContext context, string url)
 
     string? ObjectionOf(HostReply host, HostLoadReply load)
     {
-        if (NeedsAdmission || !load.HasLibvirt)
+        if (!load.HasLibvirt)
         {
-            return load.HasLibvirt ? load.Objection : "its libvirt is not running";
+            return "its libvirt is not running";
         }
-        return host.Maintenance ? "it is in maintenance mode" : null;
+        if (host.Maintenance)
+        {
+            return "it is in maintenance mode";
+        }
+        return NeedsAdmission && load.AdmitsOperator != true ? load.Objection : null;
     }
 
     async Task<HostLoadReply?> TryAskAsync(HostReply host, Guid? guest)

@@ -37,7 +37,7 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
         registered = guests.Find(guest => guest.Uuid == review.Id && guest.State != DefinitionReply.Damaged);
         if (guests.Exists(guest => guest.Name == review.Name && guest.Uuid != review.Id))
         {
-            review.Problems.Add("the pool has another guest of that name. Unregister it, and rename it with 'virsh domrename'");
+            review.Problems.Add("the pool has another guest of that name. Rename that with 'virsh domrename' and 'spm guest register'");
         }
         portable = review.Problems is [] ? new GuestXml(review, host).Build() : null;
         // libvirt derives the path from the name, so the VM would get the variables of a guest that has or had that name.

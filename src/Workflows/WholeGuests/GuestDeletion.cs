@@ -9,6 +9,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
     public async Task RunAsync()
     {
         guest.RequireStopped("deleted");
+        await CheckHostsAsync();
         if (guest.Reply.State == DefinitionReply.Damaged)
         {
             context.Warn($"the record of guest '{guest.Name}' is damaged, so its disks are unknown, and stay in the pool");
@@ -46,23 +47,89 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             notes.AddRange(disk.Neighbors.Where(volume => volume.Alias?.StartsWith(prefix, StringComparison.Ordinal) == true).Select(kept =>
                 $"the content from before a restore stays in the pool. Delete it with 'spm disk delete {Shell.Name(kept.Alias!)}'"));
         }
+        chosen = await CheckUnusedAsync(chosen);
         notes.ForEach(context.Note);
         return chosen;
     }
 
+    /// <summary>H33: finds before the first change what the SPM would refuse at a later disk.</summary>
+    /// <returns>The disks, first those that the SPM may still refuse, such as one that a dead host has not released.</returns>
+    async Task<List<PlacedDisk>> CheckUnusedAsync(List<PlacedDisk> disks)
+    {
+        List<PlacedDisk> doubtful = [];
+        foreach (var disk in disks)
+        {
+            await using var node = context.Connect(disk.Domain.Url);
+            var running = (await node.HostsAsync()).Where(host => host.State == "live").Select(host => (int?)host.HostId).ToList();
+            foreach (var layer in OwnLayersOf(disk))
+            {
+                var now = await node.AskAsync(new GetVolumeRequest(layer.Volume));
+                if (ActiveHost.Of(now).FirstOrDefault(user => user.HostId is null || running.Contains(user.HostId)) is { } user)
+                {
+                    guest.RequireDataInPool("deleted");
+                    throw Refusal.Conflict($"guest '{guest.Name}' was not deleted, because '{now.Alias ?? now.Volume}' is active on "
+                        + $"{user.Describe(withHostId: false)}. Wait for the task that uses it, or run "
+                        + $"'spm volume deactivate {Shell.Word(now.Volume)}' there.");
+                }
+                if (now is not { ActiveOn: [], State: "ready", HalfMerged: not true })
+                {
+                    doubtful.Add(disk);
+                }
+            }
+        }
+        return [.. doubtful.Union(disks)];
+    }
+
+    /// <summary>The volumes that go with a disk. Those that another disk is based on, or that are protected, stay.</summary>
+    static IEnumerable<VolumeReply> OwnLayersOf(PlacedDisk disk)
+    {
+        bool IsOwn(VolumeReply layer) => layer is { Protected: not true, Part: VolumePart.Snapshot }
+            && disk.Neighbors.Count(volume => volume.Parent == layer.Volume) == 1;
+
+        for (var layer = disk.Top; layer is not null;)
+        {
+            yield return layer;
+            layer = disk.Neighbors.FirstOrDefault(volume => volume.Volume == layer.Parent && IsOwn(volume));
+        }
+    }
+
+    /// <summary>A host that does not answer is no obstacle, because a guest must not wait for a dead one.</summary>
+    async Task CheckHostsAsync()
+    {
+        if ((await AskHostsAsync(RecordAction.CheckUndefine)).Refusals is [var first, ..])
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was not deleted: {first}");
+        }
+    }
+
     async Task UndefineEverywhereAsync()
+    {
+        var (silent, refusals) = await AskHostsAsync(RecordAction.Undefine);
+        var undefine = Advice.Undefine($"{guest.Reply.Uuid}");
+        if (refusals is [var first, ..])
+        {
+            throw Refusal.Conflict($"{first.TrimEnd('.')}. If libvirt has refused, run {undefine} there. Then repeat the command.");
+        }
+        if (silent is not [])
+        {
+            context.Warn($"no answer came from {string.Join(", ", silent.Select(host => $"'{host}'"))}. If libvirt has the guest there, "
+                + $"remove it with {undefine}");
+        }
+    }
+
+    async Task<(List<string> Silent, List<string> Refusals)> AskHostsAsync(RecordAction action)
     {
         var hosts = (await guest.AskAsync(null, node => node.HostsAsync())).Where(host => host.Url is [_, ..])
             .ToLookup(PoolHosts.MayAnswer, host => host.Name);
-        var (silent, refusals) = (hosts[false].Except(hosts[true]).ToList(), new List<Refusal>());
-        async Task<IReadOnlyList<DefinitionReply>> UndefineAsync(NodeClient node) =>
-            [(await node.RecordStepAsync($"{guest.Reply.Uuid}", new(RecordAction.Undefine))).Record.Guest];
+        var (silent, refusals) = (hosts[false].Except(hosts[true]).ToList(), new List<string>());
+        async Task<IReadOnlyList<DefinitionReply>> AskAsync(NodeClient node) =>
+            [(await node.RecordStepAsync($"{guest.Reply.Uuid}", new(action))).Record.Guest];
 
-        var replies = await PoolHosts.CollectAsync(context.ConnectAsNode, guest.Url, hosts[true], UndefineAsync, (host, failed) =>
+        var replies = await PoolHosts.CollectAsync(context.ConnectAsNode, guest.Url, hosts[true], AskAsync, (host, failed) =>
         {
             if (failed.Code == RefusalCode.Conflict)
             {
-                refusals.Add(Refusal.Conflict($"on '{host}', {failed.Message} Then repeat the command."));
+                refusals.Add($"on '{host}', {failed.Message}");
             }
             // A host that lacks the guest's domain has never had the guest.
             else if (failed.Reason != GuestRequest.NotRegistered)
@@ -71,14 +138,6 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             }
         });
         replies.ForEach(guest.Report);
-        if (refusals is [var first, ..])
-        {
-            throw first;
-        }
-        if (silent is not [])
-        {
-            context.Warn($"no answer came from {string.Join(", ", silent.Select(host => $"'{host}'"))}. If libvirt has the guest there, "
-                + $"remove it with {Advice.Undefine($"{guest.Reply.Uuid}")}");
-        }
+        return (silent, refusals);
     }
 }

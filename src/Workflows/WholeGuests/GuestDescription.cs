@@ -8,8 +8,9 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
 {
     public async Task<IReadOnlyList<GuestSnapshotReply>> SnapshotsAsync()
     {
-        var list = await GuestSnapshotList.ReadAsync(context, guest, (await PoolDisks.ReadAsync(context)).Find);
-        return list.All().ConvertAll(snapshot => snapshot.Describe());
+        var pool = await PoolDisks.ReadAsync(context);
+        var list = await GuestSnapshotList.ReadAsync(context, guest, pool.Find);
+        return list.All(pool).ConvertAll(snapshot => snapshot.Describe());
     }
 
     /// <summary>A domain or host that does not answer only leaves gaps.</summary>
@@ -19,7 +20,8 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
         var list = await GuestSnapshotList.ReadAsync(context, guest, id => pool.WithId(id).FirstOrDefault());
         var drives = await Task.WhenAll(guest.Record.Drives.Select(drive => DescribeAsync(drive, pool, list)));
-        return new(guest.Reply with { Reason = await reason }, drives, list.All().ConvertAll(snapshot => snapshot.Describe()), await unfit);
+        var snapshots = list.All(pool).ConvertAll(snapshot => snapshot.Describe());
+        return new(guest.Reply with { Reason = await reason }, drives, snapshots, await unfit);
     }
 
     async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, GuestSnapshotList list)

@@ -43,12 +43,14 @@ sealed class GuestOperations(string self) : IGuestOperations
                 await new GuestDeletion(context, guest, deletion).RunAsync();
                 break;
             case SnapshotGuestRequest snapshot:
+                guest = await new GuestSnapshots(context, guest).DropLostAsync();
                 top = await new GuestSnapshots(context, guest).TakeAsync(snapshot.Name.Trim(), snapshot.Quiesce);
                 break;
             case DeleteGuestSnapshotRequest merge:
                 await new GuestSnapshots(context, guest).DeleteAsync(merge);
                 break;
             default:
+                guest = await new GuestSnapshots(context, guest).DropLostAsync();
                 result = await new GuestRevert(context, guest, (RevertGuestRequest)request).RunAsync();
                 break;
         }

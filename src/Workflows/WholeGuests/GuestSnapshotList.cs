@@ -29,15 +29,29 @@ sealed class GuestSnapshotList(WholeGuest guest, IReadOnlyDictionary<PlacedDisk,
     public static DateTimeOffset LatestTimeOf(SnapshotsReply chain) =>
         chain.Snapshots.Select((snapshot, depth) => snapshot.Taken.AddSeconds(depth)).Max();
 
-    /// <returns>Newest first.</returns>
-    public List<FoundSnapshot> All()
+    /// <summary>The finished entries whose snapshot no disk has any more. They count only if every domain has answered.</summary>
+    public List<SnapshotEntry> Lost()
     {
-        var plain = Current().SelectMany(disk => chains[disk].Snapshots).Select(snapshot => snapshot.Name).Distinct()
-            .Where(name => !SnapshotLabel.IsTemporaryName(name)).Except(guest.Record.Snapshots.Select(entry => entry.Name));
-        return [.. guest.Record.Snapshots.Reverse().Select(OfEntry).Concat(plain.Select(OfDisks)).OrderByDescending(one => one.Taken)];
+        // A revert or restore that is under way decides later, and a missing disk may be in a domain that this host lacks.
+        if (guest.Reply.State == DefinitionReply.Moving || Current().Count() < guest.Reply.Disks.Count)
+        {
+            return [];
+        }
+        return [.. guest.Record.Snapshots.Where(entry => entry.Disks is not null && OfEntry(entry).Disks is [])];
     }
 
-    public FoundSnapshot Get(string name) => All().Find(one => one.Name == name) ?? throw Refusal.NotFound(
+    /// <returns>Newest first.</returns>
+    public List<FoundSnapshot> All(PoolDisks pool) => Without(pool.IsComplete ? Lost() : []);
+
+    List<FoundSnapshot> Without(List<SnapshotEntry> lost)
+    {
+        var entries = guest.Record.Snapshots.Except(lost).ToList();
+        var plain = Current().SelectMany(disk => chains[disk].Snapshots).Select(snapshot => snapshot.Name).Distinct()
+            .Where(name => !SnapshotLabel.IsTemporaryName(name)).Except(entries.Select(entry => entry.Name));
+        return [.. Enumerable.Reverse(entries).Select(OfEntry).Concat(plain.Select(OfDisks)).OrderByDescending(one => one.Taken)];
+    }
+
+    public FoundSnapshot Get(string name) => Without([]).Find(one => one.Name == name) ?? throw Refusal.NotFound(
         $"guest '{guest.Name}' has no snapshot '{name}'. 'spm snapshot list --guest {guest.Word}' shows its snapshots.");
 
     public SnapshotReply? Of(PlacedDisk disk, string name) => chains[disk].Snapshots.FirstOrDefault(one => one.Name == name);

@@ -6,6 +6,22 @@ namespace OvirtSpm.Workflows.WholeGuests;
 /// <remarks>The entry in the record is written first and deleted last, so that a repetition knows which snapshots are its own.</remarks>
 sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
 {
+    /// <summary>Drops the entries whose snapshot has gone from every disk, as by a deletion for each disk or a restore in place.</summary>
+    /// <returns>The guest as it is afterwards.</returns>
+    public async Task<WholeGuest> DropLostAsync()
+    {
+        if (guest.Record.Snapshots is [] || await PoolDisks.ReadAsync(context) is not { IsComplete: true } pool)
+        {
+            return guest;
+        }
+        var record = guest.Record;
+        foreach (var entry in (await GuestSnapshotList.ReadAsync(context, guest, pool.Find)).Lost())
+        {
+            record = (await guest.StepAsync(new(RecordAction.DropSnapshot, entry.Name, entry.Disks))).Record;
+        }
+        return new(context, guest.Url, record);
+    }
+
     /// <returns>The new top of the first disk.</returns>
     public async Task<VolumeReply?> TakeAsync(string name, string quiesce)
     {

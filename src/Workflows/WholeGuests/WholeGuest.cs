@@ -73,7 +73,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
         if (Reply is { Outside: { } drive, Host: { } host })
         {
             throw Refusal.Conflict($"guest '{Name}' was not {what}, because its newest data is not in the pool, but in {drive} on "
-                + $"'{host}'. {OutsideData.Advice(Name, host)}.");
+                + $"'{host}'. {OutsideData.Advice(Name, host, drive)}.");
         }
     }
 

@@ -44,6 +44,20 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         }
     }
 
+    public async Task DropLostSnapshotsAsync(Caller caller, string guest)
+    {
+        var context = ContextOf(caller);
+        try
+        {
+            await new GuestSnapshots(context, await WholeGuest.ReadAsync(context, self, guest)).DropLostAsync();
+        }
+        catch (Refusal refused)
+        {
+            // The entries stay, and the request itself reports them.
+            DiagnosticLog.Tasks.Debug($"the snapshots of guest '{guest}' were not compared with its disks: {refused.Message}");
+        }
+    }
+
     public Task<PlugDiskReply?> PassOnAsync(Caller caller, PlugDiskRequest request) =>
         PassOnAsync(caller, request.Domain, there => there.PlugAsync(request));
 

@@ -38,6 +38,9 @@ sealed class ModelGuest(string name, Guid uuid)
     /// <summary>The command that completes a revert or deletion.</summary>
     public string? Unfinished { get; set; }
 
+    /// <summary>Why a host cannot undefine the guest.</summary>
+    public string? Obstacle { get; set; }
+
     /// <summary>The snapshots in its record.</summary>
     public List<(SnapshotEntry Entry, byte[] Archive)> Entries { get; } = [];
 

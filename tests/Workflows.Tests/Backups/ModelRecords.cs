@@ -24,6 +24,8 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
             case RecordAction.Unblock:
                 (found.Rollback, found.Unfinished) = (null, null);
                 break;
+            case RecordAction.CheckUndefine or RecordAction.Undefine when found.Obstacle is { } obstacle:
+                throw Refusal.Conflict(obstacle);
             case RecordAction.Delete:
                 world.Guests.Remove(found);
                 break;

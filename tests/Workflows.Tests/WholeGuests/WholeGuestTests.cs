@@ -96,6 +96,77 @@ public sealed class WholeGuestTests : IAsyncLifetime
         Assert.Null(guest.Rollback);
     }
 
+    [Theory]
+    [InlineData("vm-1")]
+    [InlineData("vm-1@one")]
+    public async Task H33_an_active_volume_of_a_later_disk_refuses_a_deletion_before_any_change(string alias)
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        var active = (await world.Nodes[1].VolumesAsync()).Single(volume => volume.Alias == alias)
+            with { ActiveHosts = [new(TestNode.Name, 1, ActiveHost.Read)] };
+        world.Nodes[1].Intercept = request => (request as GetVolumeRequest)?.Volume == active.Volume ? active : null;
+
+        await AssertRefusedAsync(new DeleteGuestRequest(Disks: true), $"'{alias}' is active on host1");
+
+        await world.AssertDisksAsync("vm-0", "vm-1");
+        Assert.Null(guest.Rollback);
+    }
+
+    [Fact]
+    public async Task H33_a_host_that_could_not_undefine_the_guest_refuses_a_deletion_before_any_change()
+    {
+        guest.Obstacle = "its NVRAM is a link.";
+
+        await AssertRefusedAsync(new DeleteGuestRequest(Disks: true), "its NVRAM is a link");
+
+        await world.AssertDisksAsync("vm-0", "vm-1");
+        Assert.Null(guest.Rollback);
+    }
+
+    [Theory]
+    [InlineData("nightly")]
+    [InlineData("nightly-2")]
+    public async Task H33_an_entry_goes_once_no_disk_has_its_snapshot(string next)
+    {
+        await RunAsync(new SnapshotGuestRequest("nightly"));
+        await DeleteSnapshotOfDiskAsync(0, "nightly");
+        Assert.Equal(["nightly incomplete vm-1"], await SnapshotsAsync());
+        await DeleteSnapshotOfDiskAsync(1, "nightly");
+        Assert.Empty(await SnapshotsAsync());
+
+        await RunAsync(new SnapshotGuestRequest(next));
+
+        Assert.Equal([next], guest.Entries.Select(one => one.Entry.Name));
+        Assert.Equal([$"{next} complete vm-0 vm-1"], await SnapshotsAsync());
+    }
+
+    [Fact]
+    public async Task H33_an_entry_stays_while_a_detached_disk_has_its_snapshot_or_a_domain_is_silent()
+    {
+        await RunAsync(new SnapshotGuestRequest("one"));
+        guest.Disks.Remove("vdb");
+        await DeleteSnapshotOfDiskAsync(0, "one");
+        await AssertRefusedAsync(new SnapshotGuestRequest("one"), "already has a snapshot");
+
+        world.Nodes[1].Intercept = _ => throw Refusal.Unavailable("the storage hangs.");
+        await RunAsync(new SnapshotGuestRequest("two"));
+
+        Assert.Equal(["one", "two"], guest.Entries.Select(one => one.Entry.Name));
+    }
+
+    [Fact]
+    public async Task H33_a_name_is_free_again_after_a_restore_in_place()
+    {
+        await world.BackUpAsync(world.Nightly("first"));
+        await RunAsync(new SnapshotGuestRequest("nightly"));
+        await world.RollBackAsync("vm");
+        Assert.Empty(await SnapshotsAsync());
+
+        await RunAsync(new SnapshotGuestRequest("nightly"));
+
+        Assert.Equal(["nightly complete vm-0 vm-1"], await SnapshotsAsync());
+    }
+
     [Fact]
     public async Task H15_a_disk_that_another_guest_uses_is_neither_reverted_nor_deleted()
     {
@@ -244,6 +315,9 @@ public sealed class WholeGuestTests : IAsyncLifetime
 
     Task<VolumeReply?> RunAsync(GuestRequest request, WorkflowContext? context = null) =>
         new GuestOperations(world.Nodes[0].Url).RunAsync(context ?? new TestCommand(world.Nodes).Context, request with { Disk = "vm" });
+
+    Task<VolumeReply> DeleteSnapshotOfDiskAsync(int domain, string name) =>
+        world.Nodes[domain].AskAsync(new VolumeChange.DeleteSnapshot(name) { Volume = $"vm-{domain}" });
 
     async Task AssertRefusedAsync(GuestRequest request, string words) =>
         Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(() => RunAsync(request))).Message, StringComparison.Ordinal);

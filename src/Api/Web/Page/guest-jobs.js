@@ -20,12 +20,8 @@ const whyLost = (guest) => guest.disks.map(whyHeld).find(Boolean);
 const whyBusy = (guest) => whyNoSpm() || whyLost(guest) || (guest.task && `A task is running on it: ${progressOf(guest.task)}.`);
 const whyIncomplete = (guest) => guest.lacksDisk && 'One of its disks is in no domain that this host can reach.';
 
-// An operator can start a guest only where the pool would restart it.
-function whyNoHost() {
-  const hosts = [...pool.hosts.values()].filter((host) => host.load?.hasLibvirt && !host.maintenance);
-  if (!hosts.length) return 'No host with libvirt is in service.';
-  return !may('admin') && hosts.every((host) => host.load.objection) && 'No host receives restarted guests, so only an admin can start it.';
-}
+const whyNoHost = () => ![...pool.hosts.values()].some((host) => host.load?.hasLibvirt && !host.maintenance)
+  && 'No host with libvirt is in service.';
 
 export function actionsOfGuest(guest) {
   if (!may('operator') || isLocal()) return [];
