@@ -49,7 +49,8 @@ static class RestartMutants
         new("needs-unchecked", "H31: a host is taken to have all that a guest needs",
             Project, "Restarts/GuestFit.cs", "if (isPresent)", "if (isPresent || need != GuestNeed.Libvirt)"),
         new("outside-data-ignored", "H32: an external snapshot is not recorded",
-            Project, "Definitions/RunEnds.cs", "=> outside.OfRunning(running);", "=> running.Name is [] ? outside.OfRunning(running) : null;"),
+            Project, "Definitions/RunEnds.cs", "=> outside.OfRunning(running);",
+            "=> running.Name is [] ? outside.OfRunning(running) : null;"),
         new("host-directory-ignored", "H32: a guest with a directory of its host may run anywhere",
             Project, "Definitions/AllowedHosts.cs", "own && PortabilityCheck", "own && own.Length == 0 && PortabilityCheck"),
     ];
