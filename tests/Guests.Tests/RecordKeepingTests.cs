@@ -110,6 +110,49 @@ public sealed class RecordKeepingTests : IDisposable
         Assert.Contains("none of its registered disks", Assert.Throws<Refusal>(() => Site.Boot(Home, DefinedOn(Home)!)).Message);
     }
 
+    [Fact]
+    public void H32_an_external_snapshot_on_a_disk_that_the_guest_has_lost_is_left_behind_as_advised()
+    {
+        AddExternalSnapshot();
+        Site.Step(model.Other, DefinitionAction.Register, Xml("", Disks[1]));
+        Assert.Contains($"'virsh detach-disk {Uuid} vda --config'", Assert.Throws<Refusal>(() => model.Start(Home)).Message);
+
+        Home.Libvirt.Define(PortableXml.Edit(DefinedOn(Home)!, copy => copy.Disks[0].Element.Remove()));
+        model.Start(Home);
+
+        Assert.Equal([Guid.Parse(Disks[1])], Site.Stored()!.RunDisks);
+    }
+
+    [Fact]
+    public void H32_a_guest_starts_on_any_host_once_its_drive_outside_the_pool_is_imported()
+    {
+        var before = DefinedOn(Home)!;
+        DomainXml With(string drive) => PortableXml.Edit(before, copy => copy.Root.Element("devices")!.Add(XElement.Parse(drive)));
+        Home.Libvirt.Define(With("<disk type='file' device='disk'><source file='/srv/data.img'/><target dev='vdb'/></disk>"));
+        model.Stop(Home);
+        Assert.Contains("'spm guest import vm'", Assert.Throws<Refusal>(() => model.Start(model.Other)).Message);
+
+        Home.Libvirt.Define(Site.Render(Home, With(DiskXml("vdb", Disks[1]))));
+        Site.Step(Home, DefinitionAction.Register);
+        model.Start(model.Other);
+
+        Assert.Equal(["host1"], model.RunsOn);
+    }
+
+    [Fact]
+    public void A_start_on_the_host_that_has_the_only_firmware_state_stores_it_as_advised()
+    {
+        using var site = new GuestSite();
+        var (first, second) = (site.World.Spm, site.World.Source);
+        ScriptedLibvirt.Write(FilesOf(second)[1], "keys");
+        first.Libvirt.Define(site.Render(first, DomainXml.Parse(Xml("", Disks[0]))));
+        Assert.Contains("'spm guest start vm --on HOST'", Assert.Single(site.Step(first, DefinitionAction.Register).Guest!.Warnings!));
+
+        site.Start(second);
+
+        Assert.Contains("keys"u8.ToArray(), FirmwareState.Of(site.Stored()!).Files.Values);
+    }
+
     [Theory]
     [InlineData("snapshot")]
     [InlineData("checkpoint")]

@@ -323,7 +323,7 @@ sealed class GuestRuns(
     string? Away(string? home) => home == Self ? null : home;
 
     /// <summary>An arriving guest's files count only once it runs here, because libvirt creates blank variables for it.</summary>
-    bool IsLastHost(RegisteredGuest guest) =>
+    public bool IsLastHost(RegisteredGuest guest) =>
         Read(guest.Uuid) is { HasState: true } run && (guest.Valid.Run, guest.Valid.Host) == (run.Id, Self);
 
     void WarnOfOpenRun(RegisteredGuest guest, FirmwareFiles files, GuestNotes notes)

@@ -69,7 +69,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
 
     /// <summary>Brings libvirt's definition up to date. Unsaved edits of the current revision stay, as for <c>virsh start</c>.</summary>
     /// <param name="dropsOverlays">Also replaces a definition with an external snapshot, whose file stays.</param>
-    /// <returns>Whether there are such edits.</returns>
+    /// <returns>Whether there are such edits, and they could be saved.</returns>
     public async Task<bool> DefineAsync(RegisteredGuest guest, GuestNotes notes, bool keepsEdits = true, bool dropsOverlays = false)
     {
         RequireLibvirt();
@@ -100,7 +100,7 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         {
             await AcceptAsync(guest);
         }
-        return edited is not null;
+        return edited is not null && !keepsOverlays;
     }
 
     /// <summary>Records that libvirt's definition has no edits. It can differ from the pool's, because libvirt adds defaults.</summary>

@@ -57,6 +57,10 @@ sealed class Registration(
             gate.RequireCurrent(now, domain, portable, isFile: step.Xml is not null);
             var revised = await gate.ReviseAsync(now.Record is null ? null : now.Valid, portable, notes);
             var isMarkedInFile = step.Xml is not null && RestartMark.IsIn(portable);
+            if (step.Xml is null && HasImported(now, portable))
+            {
+                revised = revised with { Outside = null };
+            }
             revised = former is null ? revised : WithSettingsOf(former, revised);
             return RestartMark.With(revised, step.Restart ?? (isMarkedInFile || RestartMark.IsIn(revised)));
         });
@@ -227,6 +231,10 @@ sealed class Registration(
             Kept = [.. removed.Kept ?? [], .. registered.Kept ?? []],
         };
     }
+
+    /// <summary>H32: whether the definition that had a drive outside the pool has a new disk of the pool instead.</summary>
+    bool HasImported(RegisteredGuest now, DomainXml portable) => now.Record is { IsRunning: false, Outside: not null }
+        && runs.IsLastHost(now) && RunDisks.Of(portable).Except(RunDisks.Of(now.Definition)).Any();
 
     static GuestRecord WithSettingsOf(GuestRecord former, GuestRecord record) => RestartMark.With(record, RestartMark.IsIn(former)) with
     {

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.References;
@@ -16,8 +18,21 @@ static class GuestArchives
         portable.Disks.Where(disk => disk is { ReadOnly: false, Layers: not [] } && ImageReference.Of(disk) is null);
 
     /// <summary>Escapes the characters that SMB shares refuse, and a dot that would hide the file.</summary>
-    public static string PathOf(string folder, string guest) => Path.Combine(folder, string.Concat(guest.Select((letter, at) =>
-        Reserved.Contains(letter) || (at, letter) == (0, '.') ? $"%{(int)letter:X2}" : $"{letter}")) + Suffix);
+    /// <remarks>A name that is too long for a file is cut, and ends with its hash.</remarks>
+    public static string PathOf(string folder, string guest)
+    {
+        const int LongestFileBytes = 255, KeptCharacters = 40;
+        static string Escape(string name) => string.Concat(name.Select((letter, at) =>
+            Reserved.Contains(letter) || (at, letter) == (0, '.') ? $"%{(int)letter:X2}" : $"{letter}"));
+
+        var file = Escape(guest) + Suffix;
+        if (Encoding.UTF8.GetByteCount(file) > LongestFileBytes)
+        {
+            var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(guest)))[..16];
+            file = $"{Escape(string.Concat(guest.EnumerateRunes().Take(KeptCharacters)))}~{hash}{Suffix}";
+        }
+        return Path.Combine(folder, file);
+    }
 
     /// <summary>The archives whose guest and disks can be read.</summary>
     public static List<StoredArchive> In(BackupCatalog catalog) =>
@@ -187,7 +202,8 @@ static class GuestArchives
     static bool IsNamed(string file, string guest)
     {
         var name = NameOf(file);
-        return name == guest || name.StartsWith($"{guest}.", StringComparison.Ordinal) && Guid.TryParse(name[(guest.Length + 1)..], out _);
+        return name == guest || Path.GetFileName(file) == PathOf("", guest)
+            || name.StartsWith($"{guest}.", StringComparison.Ordinal) && Guid.TryParse(name[(guest.Length + 1)..], out _);
     }
 
     static (StoredArchive Stored, GuestArchive Archive) Open(BackupCatalog catalog, string file)
