@@ -131,4 +131,12 @@ static unsafe partial class LibvirtCalls
     /// <remarks>The caller frees the reply.</remarks>
     [LibraryImport("libvirt-qemu.so.0", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int virDomainQemuMonitorCommand(nint domain, string command, out nint reply, uint flags);
+
+    /// <remarks>Unlike a monitor command, this does not taint the domain.</remarks>
+    [LibraryImport("libvirt-qemu.so.0", StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int virConnectDomainQemuMonitorEventRegister(
+        nint connection, nint domain, string name, void* callback, nint opaque, nint free, uint flags);
+
+    [LibraryImport("libvirt-qemu.so.0")]
+    public static partial int virConnectDomainQemuMonitorEventDeregister(nint connection, int callback);
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using System.Text.Json;
 using System.Threading.Channels;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Qmp;
@@ -20,6 +21,7 @@ sealed unsafe class LibvirtDomain : SafeHandle
     readonly List<int> callbacks = [];
     readonly nint connection;
     readonly TimeProvider clock;
+    int shutdownCallback = -1;
 
     LibvirtDomain(nint connection, nint domain, TimeProvider clock)
         : base(0, ownsHandle: true)
@@ -62,6 +64,9 @@ sealed unsafe class LibvirtDomain : SafeHandle
         Register(BlockJobEvent, (delegate* unmanaged<nint, nint, nint, int, int, nint, void>)&OnBlockJob);
         Register(DeviceAddedEvent, (delegate* unmanaged<nint, nint, nint, nint, void>)&OnDevice);
         Register(DeviceRemovedEvent, (delegate* unmanaged<nint, nint, nint, nint, void>)&OnDevice);
+        // libvirt's own event does not tell a reboot from a shutdown. If its access rules refuse this one, only that is missed.
+        delegate* unmanaged<nint, nint, nint, long, uint, nint, nint, void> onShutdown = &OnShutdown;
+        shutdownCallback = virConnectDomainQemuMonitorEventRegister(connection, handle, "SHUTDOWN", onShutdown, handle, 0, 0);
     }
 
     /// <summary>Reports the changes of the domain's status file as events, until the result is disposed.</summary>
@@ -154,6 +159,10 @@ sealed unsafe class LibvirtDomain : SafeHandle
         if (subscribed.TryRemove(handle, out _))
         {
             callbacks.ForEach(callback => _ = virConnectDomainEventDeregisterAny(connection, callback));
+            if (shutdownCallback >= 0)
+            {
+                _ = virConnectDomainQemuMonitorEventDeregister(connection, shutdownCallback);
+            }
             _ = virConnectUnregisterCloseCallback(connection, &OnClosed);
         }
         _ = virDomainFree(handle);
@@ -224,6 +233,17 @@ sealed unsafe class LibvirtDomain : SafeHandle
             Raise(opaque, change == Resumed ? new GuestEvent.Resumed() : new GuestEvent.Paused());
         }
         return 0;
+    }
+
+    /// <summary>A second event, which the guest has not caused, follows when libvirt terminates QEMU.</summary>
+    [UnmanagedCallersOnly]
+    static void OnShutdown(nint connection, nint domain, nint name, long seconds, uint microseconds, nint details, nint opaque)
+    {
+        using var data = JsonDocument.Parse(Marshal.PtrToStringUTF8(details) ?? "{}");
+        if (data.RootElement.TryGetProperty("reason", out var reason) && $"{reason}".StartsWith("guest-", StringComparison.Ordinal))
+        {
+            Raise(opaque, new GuestEvent.ShutDown($"{reason}"));
+        }
     }
 
     [UnmanagedCallersOnly]

@@ -15,6 +15,10 @@ public abstract record GuestEvent
 
     public sealed record Paused : GuestEvent;
 
+    /// <summary>The guest has ended its own run.</summary>
+    /// <param name="Reason">QEMU's word for the cause, such as <c>guest-shutdown</c> or <c>guest-reset</c>.</param>
+    public sealed record ShutDown(string Reason) : GuestEvent;
+
     /// <summary>A disk was added or removed, or a block job may have changed a chain.</summary>
     public sealed record DisksChanged : GuestEvent;
 }

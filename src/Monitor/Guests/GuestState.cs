@@ -21,6 +21,9 @@ public sealed record GuestState(
     /// <summary>QEMU is connected, and has so far refused every query for its disks.</summary>
     public bool IsUnreadable { get; init; }
 
+    /// <summary>The reason of <see cref="GuestEvent.ShutDown"/> in the last session; null if there was no such event.</summary>
+    public string? ShutdownReason { get; init; }
+
     /// <inheritdoc cref="BlockState.Files"/>
     public IReadOnlyList<string> Files { get; init; } = [];
 

@@ -31,6 +31,7 @@ public sealed partial class GuestWatch
     private bool hasPolled, polling, pollAgain;
     private BlockState? lastPoll;
     private string runStatus = "unknown", pollTrouble = "";
+    private string? shutdownReason;
     private volatile GuestState state;
 
     /// <param name="transport">Connects to a dedicated QMP socket, because QEMU serves one client per socket.</param>
@@ -136,6 +137,7 @@ public sealed partial class GuestWatch
             Covered = disks.Covered,
             OtherTargets = disks.OtherTargets,
             Files = lastPoll?.Files ?? [],
+            ShutdownReason = shutdownReason,
             IsUnreadable = session is not null && !hasPolled && pollTrouble.Length > 0,
         };
         Changed?.Invoke(state);
@@ -164,7 +166,7 @@ public sealed partial class GuestWatch
     private void Begin(IGuestSession opened)
     {
         (session, hasPolled, polling, pollAgain, pollTrouble) = (opened, false, false, false, "");
-        lastPoll = null;
+        (lastPoll, shutdownReason) = (null, null);
         BeginPauses();
         sessions++;
         instruments.Sessions.Add(1);
@@ -201,6 +203,9 @@ public sealed partial class GuestWatch
             case GuestEvent.Paused:
                 runChanges++;
                 Poll();
+                break;
+            case GuestEvent.ShutDown ended:
+                shutdownReason = ended.Reason;
                 break;
             case GuestEvent.DisksChanged:
                 Poll();
