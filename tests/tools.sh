@@ -23,7 +23,7 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
     [mkfs.xfs]=xfsprogs [bindfs]=bindfs [bzip2]=bzip2 [zip]=zip [afl-fuzz]=afl++ [jq]=jq [tmux]=tmux
     [fish]=fish [shellcheck]=shellcheck [fio]=fio [sqlite3]=sqlite3 [xz]=xz-utils [zstd]=zstd [systemctl]=systemd
-    [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst
+    [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst [xorrisofs]=xorriso
     [json_xs]=libjson-xs-perl [perlcritic]=libperl-critic-perl [swtpm]=swtpm
     [corosync]=corosync [pacemakerd]='pacemaker resource-agents' [crm_mon]=pacemaker-cli-utils [chattr]=e2fsprogs
     [swtpm_setup]='swtpm-tools ovmf' [crm]=crmsh

@@ -27,6 +27,11 @@ static class Advice
 
     public static string DiscardSavedMemory(string guest) => $"'virsh managedsave-remove {Shell.Domain(guest)}'";
 
+    /// <summary>The pool's own command also works for a host that is away, and after <c>virsh save</c>.</summary>
+    /// <param name="host">The host of a guest that may not be registered.</param>
+    public static string DiscardMemory(string guest, string? host = null) =>
+        $"'spm guest discard-memory {Shell.Name(guest, host is null ? "" : $"--on {Shell.Word(host)}")}'";
+
     /// <remarks>Without --config, virsh fails for a stopped guest.</remarks>
     public static string RemoveDrive(string guest, string target) =>
         $"'virsh detach-disk {Shell.Domain(guest)} {Shell.Word(target)} --config'";

@@ -3,8 +3,8 @@ namespace OvirtSpm.Contracts;
 /// <summary>A libvirt guest whose definition and firmware state are stored in the domain.</summary>
 /// <param name="Volume">Its guest volume.</param>
 /// <param name="State">
-/// <c>running</c>, <c>stopped</c>, <c>stopping</c>, <c>interrupted</c> (it should run, and is or may be down), <c>moving</c> or
-/// <c>damaged</c>.
+/// <c>running</c>, <c>stopped</c>, <c>saved</c> (its host has its memory), <c>stopping</c>, <c>interrupted</c> (it should run, and is or
+/// may be down), <c>moving</c> or <c>damaged</c>.
 /// </param>
 /// <param name="Host">The host that runs it, or ran it last.</param>
 /// <param name="Revision">Changes with the definition.</param>
@@ -14,12 +14,14 @@ public sealed record DefinitionReply(
 {
     public const string Running = "running", Stopped = "stopped", Interrupted = "interrupted", Moving = "moving", Damaged = "damaged";
 
-    public const string Stopping = "stopping";
+    public const string Stopping = "stopping", Saved = "saved";
 
     /// <summary><c>running</c> or <c>stopped</c>: what the guest should be doing.</summary>
     public string? Wanted { get; init; }
 
-    /// <summary>How the last run of a wanted guest has ended: <c>crashed</c>, <c>with-host</c>, <c>saved</c> or <c>unknown</c>.</summary>
+    /// <summary>
+    /// How the last run of a wanted guest has ended: <c>crashed</c>, <c>rebooted</c>, <c>with-host</c>, <c>saved</c> or <c>unknown</c>.
+    /// </summary>
     public string? Down { get; init; }
 
     /// <summary>In the list: what has happened to a guest that is not as it is wanted.</summary>
@@ -197,7 +199,8 @@ public sealed record DefinitionStepReply(
 }
 
 /// <param name="Host">The host that runs the guest, or ran it last.</param>
-public sealed record StoredGuestReply(string Xml, string? Host);
+/// <param name="Memory">Where that host has its saved memory: <c>managed</c>, <c>file</c> or <c>discarded</c>.</param>
+public sealed record StoredGuestReply(string Xml, string? Host, string? Memory = null);
 
 /// <summary>A guest that depends on a domain, as one host sees it.</summary>
 /// <param name="Disks">The pool's disks in its record, in libvirt's definition, and in its running or saved state.</param>
@@ -215,6 +218,12 @@ public sealed record GuestUserReply(string Name, Guid Uuid, IReadOnlyList<UsedDi
 
     /// <summary><c>defined</c>, <c>running</c> or <c>saved</c>; null if this host's libvirt does not have the guest.</summary>
     public string? Libvirt { get; init; }
+
+    /// <inheritdoc cref="DefinedGuestReply.SavedOn"/>
+    public string? SavedOn { get; init; }
+
+    /// <inheritdoc cref="DefinedGuestReply.HasTpm"/>
+    public bool? HasTpm { get; init; }
 
     /// <summary>The targets of its writable disks that are in no shared domain; null for none.</summary>
     public IReadOnlyList<string>? LocalDisks { get; init; }

@@ -36,6 +36,12 @@ public sealed record DefinedGuestReply(string Guest, string Host)
     /// <summary><c>defined</c>, <c>running</c>, <c>saved</c>, or <c>registered</c> if no libvirt has the guest.</summary>
     public string? State { get; init; }
 
+    /// <summary>The host on which the guest is saved, by its record. That host's own answer may be newer.</summary>
+    public string? SavedOn { get; init; }
+
+    /// <summary>Whether the host has the state of the guest's TPM; null if its libvirt does not give the guest a TPM.</summary>
+    public bool? HasTpm { get; init; }
+
     /// <summary>The UUIDs of the disk's snapshots that the guest has as drives of their own; null for none.</summary>
     public IReadOnlyList<string>? Snapshots { get; init; }
 

@@ -3,10 +3,10 @@ namespace OvirtSpm.Contracts;
 /// <summary>The values of <see cref="DefinitionReply.Down"/>.</summary>
 public static class DownCause
 {
-    public const string Crashed = "crashed", WithHost = "with-host", Saved = "saved", Unknown = "unknown";
+    public const string Crashed = "crashed", Rebooted = "rebooted", WithHost = "with-host", Saved = "saved", Unknown = "unknown";
 }
 
-/// <param name="Force">Starts the guest although its newest data is outside the pool, and so gives that data up.</param>
+/// <param name="Force">Gives up the guest's saved memory and its data outside the pool, and ignores its allowed hosts.</param>
 /// <param name="OnlyIfWanted">Refuses a guest that was stopped on purpose.</param>
 /// <param name="Anywhere">Starts it on its own host or, if that cannot take it, on the one with the most free memory.</param>
 public sealed record StartGuestRequest(bool Force = false, bool OnlyIfWanted = false, bool? Anywhere = null)
@@ -17,6 +17,10 @@ public sealed record StartGuestRequest(bool Force = false, bool OnlyIfWanted = f
 
 /// <param name="Force">Cuts the guest's power, instead of pressing its power button.</param>
 public sealed record StopGuestRequest(bool Force = false);
+
+/// <param name="Guest">The name of the guest, which has no saved memory now.</param>
+/// <param name="Warnings">What the user should know about the result.</param>
+public sealed record DiscardMemoryReply(string Guest, IReadOnlyList<string>? Warnings = null);
 
 /// <summary>Changes a registered guest's settings. Those that are omitted stay.</summary>
 /// <param name="Restart">Sets or removes the mark for restarts.</param>

@@ -163,6 +163,8 @@ public sealed record HostReply(
     int HostId, string Name, string State, ulong Generation, string? Url, string Role, double? SinceSeconds, string? Watchdog, string? Build,
     int Preference, bool Maintenance, string Kind = "node", bool? Reached = null, string? Tls = null)
 {
+    internal bool MayAnswer() => this is { State: "live" or "unknown", Url.Length: > 0 };
+
     /// <summary>Only <c>spm host list</c> adds it, for a host with libvirt.</summary>
     public HostLoadReply? Load { get; init; }
 

@@ -5,6 +5,9 @@ public abstract record GuestRequest : DiskRequest
 {
     /// <summary>The reason for refusing a guest that has no record.</summary>
     public const string NotRegistered = "NOT_REGISTERED";
+
+    /// <summary>The reason for refusing what would make a guest's saved memory unusable.</summary>
+    public const string SavedMemory = "SAVED_MEMORY";
 }
 
 /// <summary>Copies a stopped guest. The copy has new addresses and an empty TPM.</summary>

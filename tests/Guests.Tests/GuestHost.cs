@@ -21,6 +21,7 @@ using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.VolumeOps.Hooks;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Guests.Tests;
 
@@ -83,6 +84,9 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     /// <summary>The node finds libvirt's QEMU, and notices the ends whose hook call it has missed. Takes effect when it starts.</summary>
     public bool FollowsLibvirt { get; set; }
+
+    /// <summary>The last session that a node has opened through libvirt.</summary>
+    public ScriptedSession? Session { get; set; }
 
     public bool HasPower { get; private set; } = true;
 
@@ -234,6 +238,12 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         ReceiveAsync("PowerOff", node => node.GuestControl!.PowerOffAsync(guest, request));
 
     public Task<DefinitionReply> RereadAsync(string guest) => ReceiveAsync("Reread", node => node.GuestControl!.RereadAsync(guest));
+
+    public Task<DiscardMemoryReply> DiscardMemoryAsync(string guest) =>
+        ReceiveAsync("DiscardMemory", node => node.GuestControl!.DiscardMemoryAsync(guest));
+
+    public Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
+        ReceiveAsync("Definitions", async node => await DependentGuests.OnHostAsync(node, await DiskCatalog.SummaryAsync(node, disk)));
 
     public Task<T> AskAsync<T>(IPoolRequest<T> request, IProgress<double>? progress = null, CancellationToken stop = default) =>
         ReceiveAsync(request.GetType().Name, node => node.AskAsync(request));

@@ -22,7 +22,7 @@ sealed class LibvirtMonitors(GuestHost host, TimeProvider clock) : ILibvirt, IGu
         {
             if (host.Qemu is { HasExited: false } qemu)
             {
-                yield return new BorrowedMonitor(qemu, clock);
+                yield return host.Session = new ScriptedSession(new BorrowedMonitor(qemu, clock));
             }
             // A cancellable wait would continue on the thread pool.
             await Task.Delay(TimeSpan.FromSeconds(1), clock, CancellationToken.None);

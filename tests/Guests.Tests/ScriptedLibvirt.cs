@@ -55,6 +55,23 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public Task<bool> HasManagedSaveAsync(Guid guest) => Task.FromResult(LibvirtFiles.Saved(root).Exists(saved => saved.Uuid == guest));
 
+    public Task DiscardMemoryAsync(Guid guest)
+    {
+        DeleteSave(Find($"{guest}").Name);
+        return Task.CompletedTask;
+    }
+
+    public string SaveFileOf(string guest) => $"{root}/var/lib/libvirt/qemu/save/{guest}.save";
+
+    /// <summary>As <c>virsh managedsave-remove</c>.</summary>
+    public void DeleteSave(string guest)
+    {
+        if (File.Exists(SaveFileOf(guest)))
+        {
+            File.Delete(SaveFileOf(guest));
+        }
+    }
+
     public Task DefineAsync(DomainXml domain)
     {
         Define(domain);
@@ -183,6 +200,7 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     public void Run(DomainXml domain)
     {
         Log(domain.Name, "starting up libvirt version: 9.0.0");
+        DeleteSave(domain.Name);
         Running = PortableXml.Edit(domain, copy => copy.Root.SetAttributeValue("id", RunningId));
         // libvirt 9.0 escapes the name in this file's name only.
         var escaped = domain.Name.Replace("&", "&amp;").Replace("'", "&apos;").Replace("\"", "&quot;").Replace("<", "&lt;");

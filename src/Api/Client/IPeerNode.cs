@@ -10,4 +10,7 @@ interface IPeerNode : IStoragePool, IRestartTarget, IGuestPeer
     Task<StatusReply> StatusAsync();
 
     Task<PeerReply> AskPeerAsync(PeerStep step);
+
+    /// <summary>The guests that name the disk, as that host sees them.</summary>
+    Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk);
 }

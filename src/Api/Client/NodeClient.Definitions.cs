@@ -23,6 +23,9 @@ sealed partial class NodeClient
     public Task<DefinitionReply> StopGuestAsync(string guest, StopGuestRequest request) =>
         SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/stop", request, once: true);
 
+    public Task<DiscardMemoryReply> DiscardMemoryAsync(string guest) =>
+        SendAsync<DiscardMemoryReply>(HttpMethod.Delete, $"{Definition(guest)}/memory", once: true);
+
     public Task<DefinitionReply> SetGuestAsync(string guest, GuestSettingsRequest request) =>
         SendAsync<DefinitionReply>(HttpMethod.Post, $"{Definition(guest)}/settings", request);
 

@@ -91,18 +91,19 @@ static class ApiServer
         app.Use((context, next) => ShortPrefixGuard.CheckAsync(node, context, next));
         MapReading(app, node, hasGateway: settings.Gateway is not null);
         HealthRoutes.Map(app, node, settings);
-        PoolRoutes.Map(app, node);
-        MapLocal(app, node);
+        var saved = new SavedMemoryGuard(node, settings.Disks);
+        PoolRoutes.Map(app, node, saved);
+        MapLocal(app, node, saved);
         MapHosts(app, node);
         AccessRoutes.Map(app, node, settings.RemoteAuth);
         DiskRoutes.Map(app, node, settings.Disks);
         TaskRoutes.Map(app, node);
         GuestTaskRoutes.Map(app, node);
-        AttachmentRoutes.Map(app, node, settings.Guests);
+        AttachmentRoutes.Map(app, node, settings.Guests, saved);
         DefinitionRoutes.Map(app, node, settings.Guests);
         GuestControlRoutes.Map(app, node, settings.Guests);
         RestartRoutes.Map(app, node);
-        TransferRoutes.Map(app, node, settings.Memory);
+        TransferRoutes.Map(app, node, settings.Memory, saved);
         MoveRoutes.Map(app, node, settings);
         ChannelRoutes.Map(app, node, settings.Channels);
         ApiDocument.Map(app);
@@ -151,13 +152,19 @@ static class ApiServer
         });
     }
 
-    static void MapLocal(WebApplication app, INodeService node)
+    static void MapLocal(WebApplication app, INodeService node, SavedMemoryGuard saved)
     {
         app.MapPost("/v1/events", Role.Member, "report events",
             (EventNotice notice, HttpContext http) => node.Take(Operators.Attributed(notice, http)));
         app.MapPost("/v1/volumes/{volume}/activate", Role.Operator, "volume activate '{volume}'",
-            (string volume, bool? readOnly, bool? exclusive) =>
-            node.ActivateAsync(volume, readOnly ?? false, exclusive ?? false));
+            async (string volume, bool? readOnly, bool? exclusive) =>
+            {
+                if (readOnly != true)
+                {
+                    await saved.CheckAsync(volume);
+                }
+                return await node.ActivateAsync(volume, readOnly ?? false, exclusive ?? false);
+            });
         app.MapPost("/v1/volumes/{volume}/deactivate", Role.Operator, "volume deactivate '{volume}'", (string volume, bool? force) =>
             node.DeactivateAsync(volume, force ?? false));
         app.MapGet("/v1/guests", Role.Viewer, node.Guests);

@@ -12,10 +12,16 @@ static partial class AttachmentRoutes
 
     static readonly Task<PlugDiskReply?> NotPassedOn = Task.FromResult<PlugDiskReply?>(null);
 
-    public static void Map(WebApplication app, INodeService node, IWholeGuests? guests)
+    public static void Map(WebApplication app, INodeService node, IWholeGuests? guests, SavedMemoryGuard saved)
     {
-        app.MapMethods(Disk, ["PUT"], Role.Operator, "disk attach '{disk}'",
-            (string disk, AttachRequest? request) => Of(node).AttachAsync(disk, request ?? new()));
+        app.MapMethods(Disk, ["PUT"], Role.Operator, "disk attach '{disk}'", async (string disk, AttachRequest? request) =>
+        {
+            if (request is null or { ReadOnly: false, Incoming: false })
+            {
+                await saved.CheckAsync(disk);
+            }
+            return await Of(node).AttachAsync(disk, request ?? new());
+        });
         app.MapGet(Disk, Role.Viewer, (string disk) => Of(node).GetAsync(disk));
         app.MapDelete(Disk, Role.Operator, "disk detach '{disk}'", (string disk) => Of(node).DetachAsync(disk));
         ILibvirtGuests Libvirt() => node.Libvirt ?? throw NotShared;

@@ -10,6 +10,9 @@ interface IGuestPeer
 
     /// <summary>Makes the node read a record that has just changed, instead of at its next scan.</summary>
     Task<DefinitionReply> RereadAsync(string guest);
+
+    /// <summary>G7: gives up the saved memory of a registered guest on any host, or of another guest on this one.</summary>
+    Task<DiscardMemoryReply> DiscardMemoryAsync(string guest);
 }
 
 /// <summary>The requests that change what a registered guest should be doing.</summary>
@@ -25,6 +28,9 @@ interface IGuestCommands : IGuestPeer
 
     /// <summary>Whether the guest seems to be registered. No other domain is asked, so one that hangs causes no delay.</summary>
     Task<bool> IsKnownAsync(string guest);
+
+    /// <summary>False in a pool that does not use libvirt, whose changes then wait for no other host.</summary>
+    Task<bool> MayHaveSavedGuestsAsync();
 
     /// <param name="guest">A guest whose needs are compared with this host.</param>
     Task<HostLoadReply> LoadAsync(string? guest);
@@ -66,6 +72,8 @@ static class GuestControlRoutes
         });
         app.MapPost($"{Guest}/stop", Role.Operator, "guest stop '{guest}'", (string guest, StopGuestRequest? request, HttpRequest http) =>
             ApiServer.Audited(node, http, Control().StopAsync(guest, request ?? new())));
+        app.MapDelete($"{Guest}/memory", Role.Operator, "guest discard-memory '{guest}'", (string guest, HttpRequest http) =>
+            ApiServer.Audited(node, http, Control().DiscardMemoryAsync(guest)));
         app.MapPost($"{Guest}/settings", Role.Admin, "guest set '{guest}'", (string guest, GuestSettingsRequest asked, HttpRequest http) =>
             ApiServer.Audited(node, http, Control().SetAsync(guest, asked)));
         app.MapPost($"{Guest}/power-off", Role.Member, "power off '{guest}'", (string guest, PowerOffRequest asked, HttpRequest http) =>

@@ -13,6 +13,10 @@ interface IDiskService
     /// <summary>The guests of this host whose definitions name the disk.</summary>
     Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk);
 
+    /// <summary>G7: call this before a change of the disk's content or size.</summary>
+    /// <exception cref="Refusal">A guest is saved with the disk.</exception>
+    Task RefuseSavedAsync(string disk);
+
     /// <param name="waits">Return only when the task has finished, and throw if it has failed.</param>
     Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits);
 

@@ -97,7 +97,7 @@ static class PoolRoutes
         new(Post, "/leases/index", Role.Admin, "lease rebuild-index", () => new RebuildLeasesRequest()),
     ];
 
-    public static void Map(WebApplication app, INodeService node)
+    public static void Map(WebApplication app, INodeService node, SavedMemoryGuard saved)
     {
         // Limit the requests that read megabytes and compete with lease I/O. Other requests are not limited, because they may last as long
         // as a disk copy.
@@ -106,7 +106,7 @@ static class PoolRoutes
         foreach (var route in routes)
         {
             pool.MapMethods(route.Path, [route.Method.Method], route.Least, route.What, route.Bind,
-                (http, request) => AnswerAsync(node, http, (IPoolRequest)request!, reading));
+                (http, request) => AnswerAsync(node, http, (IPoolRequest)request!, reading, saved));
         }
     }
 
@@ -131,7 +131,8 @@ static class PoolRoutes
     /// <summary>The role that is required to grant or revoke the given role.</summary>
     static Role LeastFor(string? given) => "mover".Equals(given, StringComparison.OrdinalIgnoreCase) ? Role.Operator : Role.Admin;
 
-    static async Task<IResult> AnswerAsync(INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading)
+    static async Task<IResult> AnswerAsync(
+        INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading, SavedMemoryGuard saved)
     {
         if (request.OnlyReads)
         {
@@ -143,6 +144,7 @@ static class PoolRoutes
         {
             return await TaskRoutes.BeginAsync(node, http, async () =>
             {
+                await saved.CheckAsync(request);
                 var names = await DiskNaming.ReadAsync(node, request);
                 var begun = node.Tasks.Begin(work);
                 Operators.Note(node.History, http, request, names);
@@ -153,6 +155,7 @@ static class PoolRoutes
         var activeHere = request is ExtendVolumeRequest { HostId: null } extend ? extend.Volume : null;
         return await ApiServer.AtLeaderAsync(node, http, async () =>
         {
+            await saved.CheckAsync(request);
             var names = await DiskNaming.ReadAsync(node, request);
             var reply = await request.AskAsync(node);
             Operators.Note(node.History, http, request, names, reply);

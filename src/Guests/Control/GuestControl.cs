@@ -1,16 +1,15 @@
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Control;
 
-/// <summary>Serves <c>spm guest start</c>, <c>stop</c> and <c>set</c>, or passes them to the domain that has the guest's record.</summary>
+/// <summary>Serves the commands that control a guest, or passes them to the domain that has the guest's record.</summary>
 sealed class GuestControl(
-    LiveHost host, DefinitionStore store, GuestLocator locator, GuestDoubles doubles, GuestStarts starts, GuestShutdown shutdown,
-    GuestSettings settings, GuestRecords records, GuestAdmission admission, LocalDefinitions local, GuestFolder folder) : IGuestCommands
+    DefinitionStore store, GuestLocator locator, GuestDoubles doubles, ManualStart start, GuestShutdown shutdown, GuestSettings settings,
+    GuestRecords records, GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
-        ServeAsync(guest, own => StartAsync(own, request),
+        ServeAsync(guest, own => start.RunAsync(own, request),
             node => (request.NeedsAdmission ? node.For(new Caller(Role.Operator, "an operator")) : node).StartGuestAsync(guest, request));
 
     public async Task<RecordStepReply> StepAsync(string guest, RecordStep step)
@@ -37,11 +36,35 @@ sealed class GuestControl(
         return await ServeAsync(guest, own => settings.ChangeAsync(own, request), node => node.SetGuestAsync(guest, request));
     }
 
+    public async Task<DiscardMemoryReply> DiscardMemoryAsync(string guest)
+    {
+        guest = guest.Trim();
+        if (await locator.FindAsync(guest) is not null)
+        {
+            await doubles.RequireOneRecordAsync(guest);
+            return await ServeAsync(guest, DiscardMemoryAsync, node => node.DiscardMemoryAsync(guest));
+        }
+        // An operator has no rights to the host's other guests.
+        var user = (await inventory.UsersAsync()).Find(one => one.Name == guest || $"{one.Uuid}" == guest) ?? throw Refusal.NotFound(
+            $"no guest '{guest}' is registered, and none on this host has a disk in this domain. Name its host with --on.");
+        await folder.Libvirt.DiscardMemoryAsync(user.Uuid);
+        return new(user.Name);
+    }
+
+    public async Task<bool> MayHaveSavedGuestsAsync() => folder.HasLibvirt || await store.HasAnyAsync();
+
     public async Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) =>
         await store.FindAsync(guest) is { } found ? await shutdown.PowerOffAsync(found, request) : throw GuestLocator.NotRegistered(guest);
 
     public async Task<DefinitionReply> RereadAsync(string guest) =>
         (await store.FindAsync(guest))?.Describe() ?? throw GuestLocator.NotRegistered(guest);
+
+    async Task<DiscardMemoryReply> DiscardMemoryAsync(RegisteredGuest guest)
+    {
+        var notes = new GuestNotes();
+        await memory.DiscardAsync(guest, notes);
+        return new(guest.Name, notes.Warnings is [] ? null : notes.Warnings);
+    }
 
     async Task<T> ServeAsync<T>(string guest, Func<RegisteredGuest, Task<T>> here, Func<NodeClient, Task<T>> there)
     {
@@ -52,39 +75,5 @@ sealed class GuestControl(
         }
         await using var node = new NodeClient(found.Node!);
         return await there(node);
-    }
-
-    async Task<DefinitionReply> StartAsync(RegisteredGuest guest, StartGuestRequest request)
-    {
-        if (request.OnlyIfWanted && !guest.Valid.IsWanted())
-        {
-            throw Refusal.Conflict($"guest '{guest.Name}' was not started, because it has been stopped in the meantime.");
-        }
-        await (request.NeedsAdmission ? admission.RequireAsync(guest) : Task.CompletedTask);
-        var (self, notes) = (host.Membership.Identity.Name, new GuestNotes());
-        if (AllowedHosts.WhyNot(guest, self) is { } why && !folder.HasProcess(guest.Name))
-        {
-            notes.Warnings.Add(request.OnlyIfWanted ? throw Refusal.Conflict($"{why}.") : why);
-        }
-        if (request.Force && guest.Valid.Outside is not null && !folder.HasProcess(guest.Name))
-        {
-            await local.DefineAsync(guest, notes, keepsEdits: false, dropsOverlays: true);
-            guest = await store.ChangeAsync(guest, now => now.Valid with { Outside = null });
-        }
-        OutsideData.RefuseElsewhere(guest, self);
-        var started = notes.AddTo(await starts.StartAsync($"{guest.Uuid}", isRestart: false));
-        try
-        {
-            // A guest that was running already has begun no run, so its pending stop is still in the record.
-            if (guest.Valid is { Restarts: not null } or { IsStopWanted: true })
-            {
-                await store.ChangeAsync(guest, now => now.Valid with { Restarts = null, IsStopWanted = false });
-            }
-            return started;
-        }
-        catch (Refusal failed)
-        {
-            return started with { Warnings = [.. started.Warnings ?? [], $"its earlier restarts still count: {failed.Message}"] };
-        }
     }
 }

@@ -26,7 +26,8 @@ sealed class GuestRecords(
             case RecordAction.ReadArchive:
                 var record = Readable(guest);
                 archive = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == name)?.Unpack()
-                    ?? new GuestArchive(DomainXml.Parse(record.Xml), FirmwareState.Of(record)).Format();
+                    ?? new GuestArchive(DomainXml.Parse(record.Xml), FirmwareState.Of(record)) { Settings = ArchivedSettings.Of(record) }
+                        .Format();
                 break;
             case RecordAction.Block:
                 guest = await restoration.BlockAsync(guest, name, notes);

@@ -12,7 +12,9 @@ sealed class GuestSettings(LiveHost host, DefinitionStore store, GuestFolder fol
         var what = $"guest '{guest.Name}' was not changed";
         Check(request, what);
         var members = await host.Node().HostsAsync();
-        var hosts = request.Hosts?.Select(name => NameOf(name, members, what)).Distinct().ToList();
+        // A guest that was restored from another pool may already have a host that this one lacks.
+        var present = AllowedHosts.Of(guest.Valid, guest.Definition) ?? [];
+        var hosts = request.Hosts?.Select(name => present.Contains(name) ? name : NameOf(name, members, what)).Distinct().ToList();
         guest = await store.ChangeAsync(guest, now => Apply(now.Valid, request, hosts));
         store.TellSpm(guest);
         if (members.FirstOrDefault(one => one.Name == guest.Valid.Host && one.HostId != host.Id) is { Url: [_, ..] url })

@@ -82,7 +82,8 @@ sealed class GuestShutdown(
         return new(folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null);
     }
 
-    static DefinitionReply Stopped(RegisteredGuest guest) => guest.Describe() with { State = DefinitionReply.Stopped };
+    static DefinitionReply Stopped(RegisteredGuest guest) =>
+        guest.Describe() with { State = guest.Valid.IsSaved() ? DefinitionReply.Saved : DefinitionReply.Stopped };
 
     static Refusal StillRuns(RegisteredGuest guest, HostStanding member) => Refusal.Conflict(
         $"guest '{guest.Name}' still runs on '{member.Name}' after {Limit.TotalMinutes:0} minutes. It stays off once it has shut down. "

@@ -11,8 +11,15 @@ static class AllowedHosts
         {
             return chosen is [] ? null : chosen;
         }
-        return record.Host is { } own && PortabilityCheck.UsesHost(definition) ? [own] : null;
+        return (record.DeviceHost ?? record.Host) is { } own && PortabilityCheck.UsesHost(definition) ? [own] : null;
     }
+
+    /// <summary>Stores the host of the guest's directories and devices, so that a run elsewhere does not change it.</summary>
+    /// <param name="formerHost">The guest's host before this change of its record.</param>
+    public static GuestRecord Bind(GuestRecord record, string? formerHost) => record with
+    {
+        DeviceHost = PortabilityCheck.UsesHost(DomainXml.Parse(record.Xml)) ? record.DeviceHost ?? formerHost ?? record.Host : null,
+    };
 
     /// <returns>Null if the host is allowed.</returns>
     public static string? WhyNot(RegisteredGuest guest, string host) =>

@@ -46,6 +46,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
         {
             { IsMoving: true } => DefinitionReply.Moving,
             { IsRunning: true } => DefinitionReply.Running,
+            _ when record.IsSaved() => DefinitionReply.Saved,
             _ => DefinitionReply.Stopped,
         };
         var disks = PortableXml.WritableReferences(definition).Select(disk => $"{disk.Id}");
@@ -75,6 +76,8 @@ sealed class DefinitionStore(AttachmentService disks)
 
     public static IEnumerable<VolumeInfo> In(IEnumerable<VolumeInfo> all) =>
         all.Where(volume => volume.Slot.Guest() is not null && volume.Tags.IsUsable);
+
+    public async Task<bool> HasAnyAsync() => In(await host.Volumes.ReadAsync()).Any();
 
     /// <param name="guest">A name or UUID.</param>
     public async Task<RegisteredGuest?> FindAsync(string guest) => In(await host.Volumes.ReadAsync())
@@ -128,6 +131,7 @@ sealed class DefinitionStore(AttachmentService disks)
                     var now = guest with { Record = await GuestRecord.ReadAsync(table) };
                     if (await change(now) is { } next && next != now.Record)
                     {
+                        next = AllowedHosts.Bind(next, now.Record?.Host);
                         now = now with { Record = next with { Sequence = (now.Record?.Sequence ?? 0) + 1 } };
                         await Changes.WriteAsync(guest.Volume.Uuid, () =>
                         {

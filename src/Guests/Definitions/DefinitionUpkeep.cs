@@ -10,7 +10,8 @@ namespace OvirtSpm.Guests.Definitions;
 /// <summary>The loops that publish each guest's XML on this host, and save the firmware state of those that run here.</summary>
 sealed class DefinitionUpkeep(
     AttachmentService disks, DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, LocalDefinitions local,
-    GuestDoubles doubles, GuestAutostart autostart, LocalTidying tidying, UnregisteredFirmware unregistered, GuestFolder folder)
+    GuestDoubles doubles, GuestAutostart autostart, LocalTidying tidying, SavedMemory memory, UnregisteredFirmware unregistered,
+    GuestFolder folder)
 {
     const string Publishing = "cannot be started on this host", Saving = "cannot save its firmware state", Edits = "has unsaved edits";
     const string Doubled = "may exist twice", Completing = "still finds a disk by its name";
@@ -266,6 +267,7 @@ sealed class DefinitionUpkeep(
         var isElsewhere = guest.Valid.Host is { } last && last != host.Membership.Identity.Name;
         Report(guest, Redefined, isElsewhere ? null : advice);
         Report(guest, Leftover, isElsewhere ? advice : null);
+        await memory.FollowAsync(guest);
         await tidying.StepAsync(guest);
         Report(guest, Stays, tidying.WhyLeftoverStays(guest));
     }

@@ -20,6 +20,9 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
 
     public IReadOnlyList<ArchivedDisk> Disks { get; init; } = [];
 
+    /// <summary>Null for a guest that was not registered, and in the archives of 1.5.0 and before.</summary>
+    public ArchivedSettings? Settings { get; init; }
+
     /// <summary>H13: set unless the firmware state belongs to the disks. The text continues "the backup".</summary>
     public string? FirmwareFault { get; init; }
 
@@ -41,12 +44,19 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
             {
                 throw new InvalidDataException("it lists a disk twice.");
             }
+            if (manifest.Settings?.IsValid() == false)
+            {
+                throw new InvalidDataException("its settings are not valid.");
+            }
             if (manifest.Sha256?.ToHashSet().SetEquals(ChecksumsOf(files, disks)) != true)
             {
                 throw new InvalidDataException("checksum mismatch.");
             }
             var definition = DomainXml.Parse(Encoding.UTF8.GetString(xml));
-            return new(definition, new FirmwareState(files)) { Disks = disks, FirmwareFault = manifest.FirmwareFault };
+            return new(definition, new FirmwareState(files))
+            {
+                Disks = disks, FirmwareFault = manifest.FirmwareFault, Settings = manifest.Settings,
+            };
         }
         catch (Exception wrong) when (wrong is InvalidDataException or EndOfStreamException or JsonException or FormatException
             or OverflowException or ArgumentException or NotSupportedException or InvalidOperationException or Refusal)
@@ -60,7 +70,7 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
     public byte[] Format()
     {
         var files = new Dictionary<string, byte[]>(Firmware.Files) { [Xml] = Encoding.UTF8.GetBytes($"{Definition.Root}\n") };
-        var manifest = new Manifest(Version, Disks, ChecksumsOf(files, Disks), FirmwareFault);
+        var manifest = new Manifest(Version, Disks, ChecksumsOf(files, Disks), FirmwareFault, Settings);
         files[Index] = JsonSerializer.SerializeToUtf8Bytes(manifest, WireJson.Options);
         using var tar = new MemoryStream();
         using (var writer = new TarWriter(tar))
@@ -95,5 +105,7 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
         return files;
     }
 
-    sealed record Manifest(int Version, IReadOnlyList<ArchivedDisk>? Disks, Dictionary<string, string>? Sha256, string? FirmwareFault);
+    sealed record Manifest(
+        int Version, IReadOnlyList<ArchivedDisk>? Disks, Dictionary<string, string>? Sha256, string? FirmwareFault,
+        ArchivedSettings? Settings);
 }

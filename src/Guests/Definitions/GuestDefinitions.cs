@@ -46,14 +46,18 @@ sealed class GuestDefinitions : IGuestDefinitions
         (inventory, export) = (new(host, store, sources, others, silence, folder), new(sources, runs, local, gate, folder));
         autostart = new(host, store, runs, local, folder);
         tidying = new(host, store, local, registration, autostart, folder);
-        Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, new(host, poolDisks, folder), folder);
+        var (memory, unregistered) = (new SavedMemory(host, store, folder), new UnregisteredFirmware(host, poolDisks, folder));
+        Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, memory, unregistered, folder);
+        Obstacles = new(host, locator, saved, folder);
         var starts = new GuestStarts(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
         var removal = new GuestRemoval(host, restoration, local, kept, folder);
         var records = new GuestRecords(host, store, inventory, export, restoration, removal, tidying, folder);
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
-        Control = new(host, store, locator, doubles, starts, shutdown, new(host, store, folder), records, admission, local, folder);
+        var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, folder);
+        var settings = new GuestSettings(host, store, folder);
+        Control = new(store, locator, doubles, manualStart, shutdown, settings, records, admission, memory, inventory, folder);
     }
 
     DefinitionSteps Steps => new(StepAsync);
@@ -63,6 +67,8 @@ sealed class GuestDefinitions : IGuestDefinitions
     public GuestControl Control { get; }
 
     public DefinitionUpkeep Upkeep { get; }
+
+    public StartObstacles Obstacles { get; }
 
     public GuestDoubles Doubles => doubles;
 

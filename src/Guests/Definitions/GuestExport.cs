@@ -46,7 +46,8 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         {
             warnings.Add($"the backup lacks the edits for the next start of guest '{complete.Name}', which {omitted}");
         }
-        return new(Data: new GuestArchive(complete, firmware).Format()) { Warnings = warnings };
+        var settings = registered is null ? null : ArchivedSettings.Of(registered.Valid);
+        return new(Data: new GuestArchive(complete, firmware) { Settings = settings }.Format()) { Warnings = warnings };
     }
 
     /// <summary>Whether a definition can use the firmware state of another one.</summary>

@@ -37,6 +37,7 @@ sealed class GuestInventory(
         }
         var state = standing.State switch
         {
+            _ when guest.Record.IsSaved() => DefinitionReply.Saved,
             Standing.Running => DefinitionReply.Running,
             Standing.Stopped => DefinitionReply.Stopped,
             Standing.Stopping => DefinitionReply.Stopping,
@@ -52,7 +53,8 @@ sealed class GuestInventory(
     public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
     {
         var guests = await store.ReadAllAsync(all ?? await host.Volumes.ReadAsync());
-        return [.. guests.Select(guest => guest.Record).OfType<GuestRecord>().Select(one => new StoredGuestReply(Marked(one), one.Host))];
+        var records = guests.Select(guest => guest.Record).OfType<GuestRecord>();
+        return [.. records.Select(one => new StoredGuestReply(Marked(one), one.Host, SavedMemory.Of(one)))];
 
         static string Marked(GuestRecord record) =>
             $"{PortableXml.Edit(DomainXml.Parse(record.Xml), copy => PortableXml.SetRevision(copy, record.Revision)).Root}";
@@ -78,14 +80,18 @@ sealed class GuestInventory(
         }
 
         Dictionary<Guid, DomainXml> registered = [];
+        Dictionary<Guid, string?> memories = [];
+        var self = host.Membership.Identity.Name;
         var own = await RecordsAsync(all);
-        foreach (var (at, (xml, last)) in own.Concat(await OtherRecordsAsync()).Index())
+        foreach (var (at, (xml, last, memory)) in own.Concat(await OtherRecordsAsync()).Index())
         {
             var domain = DomainXml.Parse(xml);
             registered.TryAdd(domain.Uuid, domain);
+            memories.TryAdd(domain.Uuid, (last ?? self) == self ? memory : null);
             Add(domain, user => user with
             {
                 IsRegistered = true, IsStoredHere = user.IsStoredHere || at < own.Count, Host = user.Host ?? last,
+                SavedOn = memory is SavedMemory.Managed or SavedMemory.OwnFile ? last : null,
             });
         }
         foreach (var (domain, state) in LibvirtFiles.Read(folder.Root))
@@ -95,7 +101,11 @@ sealed class GuestInventory(
                 // H8: the pool's definition replaces an outdated one before the next start.
                 var isOutdated = state == GuestUserReply.Defined && revision is not null
                     && registered.TryGetValue(domain.Uuid, out var current) && !PortableXml.HasRevision(current, revision);
-                Add(isOutdated ? domain with { Disks = [] } : domain, user => user with { Libvirt = state });
+                Add(isOutdated ? domain with { Disks = [] } : domain, user => user with
+                {
+                    Libvirt = SavedMemory.StateWith(state, memories.GetValueOrDefault(domain.Uuid)),
+                    HasTpm = FirmwareFiles.Of(domain, folder.Root).Tpm is { } tpm ? Directory.Exists(tpm) : user.HasTpm,
+                });
             }
         }
         return

@@ -41,7 +41,7 @@ sealed class GuestRestoration(
         {
             await store.DeleteAsync(empty);
         }
-        return await ReceiveAsync(await gate.ReviseAsync(null, portable, notes) with { Firmware = archive.Firmware.Compress() });
+        return await ReceiveAsync(await NewRecordAsync(archive, portable, notes) with { Firmware = archive.Firmware.Compress() });
     }
 
     /// <summary>Stores a complete record. A valid one that an earlier attempt has stored stays, because it may have changed.</summary>
@@ -60,7 +60,7 @@ sealed class GuestRestoration(
         var portable = DefinitionOf(guest, archive, new GuestNotes());
         await RequireStoppedHereAsync(guest);
         // A damaged record is replaced like any other.
-        var judged = guest.Record ?? await gate.ReviseAsync(null, portable, notes);
+        var judged = guest.Record ?? await NewRecordAsync(archive, portable, notes);
         (judged with { Xml = $"{portable.Root}", Firmware = archive.Firmware.Compress() }).Format();
         await gate.RequireAcceptedAsync(portable);
         return await BlockAsync(guest, judged, unfinished: null, notes);
@@ -99,7 +99,7 @@ sealed class GuestRestoration(
             return record.IsRollingBack ? record with { Unfinished = unfinished }
                 : record with
                 {
-                    IsMoving = true, IsRollingBack = true, IsRunning = false, Down = null, Outside = null, RunDisks = null,
+                    IsMoving = true, IsRollingBack = true, IsRunning = false, Down = null, Outside = null, RunDisks = null, Memory = null,
                     Run = Guid.NewGuid(), Unfinished = unfinished,
                 };
         });
@@ -119,10 +119,17 @@ sealed class GuestRestoration(
             return await gate.ReviseAsync(before with { Revision = before.Revision.Split('-')[0] }, portable, notes) with
             {
                 IsMoving = false, IsRollingBack = false, Unfinished = null, Run = Guid.NewGuid(), Firmware = archive.Firmware.Compress(),
+                DeviceHost = before.DeviceHost ?? archive.Settings?.DeviceHost,
                 // A part that the archive lacks is empty, so that no host's newer file takes its place.
                 Origin = FirmwareFiles.Of(portable, "").Parts.ToDictionary(part => part, part => FirmwareOrigin.Of(portable, part)),
             };
         });
+    }
+
+    async Task<GuestRecord> NewRecordAsync(GuestArchive archive, DomainXml portable, GuestNotes notes)
+    {
+        var record = await gate.ReviseAsync(null, portable, notes);
+        return archive.Settings?.ApplyTo(record) ?? record;
     }
 
     static DomainXml DefinitionOf(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)

@@ -71,7 +71,7 @@ sealed class GuestRuns(
             return exchange.Run().Record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Down = null, IsStopWanted = false,
-                Home = Away(restart is null ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
+                Memory = null, Home = Away(restart is null ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
             };
         }));
         Open(guest, files, RunPhase.Running, exchange!, notes, former);
@@ -117,7 +117,7 @@ sealed class GuestRuns(
             return !isNew && !adopts ? record : record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = adopts, RunDisks = adopts ? RunDisks.Of(running ?? portable) : null,
-                Down = null, IsStopWanted = false,
+                Down = null, IsStopWanted = false, Memory = null,
             };
         });
         if (adopts || isNew)
@@ -214,7 +214,7 @@ sealed class GuestRuns(
         {
             return;
         }
-        var end = ends.Observe(guest, name, run);
+        var end = await ends.ObserveAsync(guest, name, run);
         run = run with { Former = end.Reason == RunEnd.NotStarted ? run.Former : null, HasUnsavedStop = false };
         // H30: the destination may claim the disks only after the source's QEMU has exited.
         var hasLeft = use.Leaves && end.Reason is RunEnd.Migrated or null;

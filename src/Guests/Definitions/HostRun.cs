@@ -13,14 +13,17 @@ sealed record ExchangedPart(string? Checksum, FirmwareOrigin Origin);
 sealed record FormerRun(
     Guid Id, string? Host, IReadOnlyList<Guid>? Disks, string? Down = null, bool IsStopWanted = false, bool IsClosed = false)
 {
+    /// <inheritdoc cref="GuestRecord.Memory"/>
+    public string? Memory { get; init; }
+
     public static FormerRun Of(GuestRecord record) =>
-        new(record.Run, record.Host, record.RunDisks, record.Down, record.IsStopWanted, !record.IsRunning);
+        new(record.Run, record.Host, record.RunDisks, record.Down, record.IsStopWanted, !record.IsRunning) { Memory = record.Memory };
 
     /// <summary>A stop that was ordered during the start stays.</summary>
     public GuestRecord Restore(GuestRecord record) => record with
     {
         Run = Id, Host = Host, IsRunning = !IsClosed, RunDisks = Disks, Down = record.IsStopWanted ? null : Down,
-        IsStopWanted = IsStopWanted || record.IsStopWanted,
+        IsStopWanted = IsStopWanted || record.IsStopWanted, Memory = Memory,
     };
 }
 

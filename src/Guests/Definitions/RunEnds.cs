@@ -9,6 +9,9 @@ sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, F
     /// <summary>If this node still runs after that time, its host is not shutting down any more.</summary>
     static readonly TimeSpan ShutdownTime = TimeSpan.FromMinutes(10);
 
+    /// <summary>QEMU's event precedes the hook's call, but takes another way to the node.</summary>
+    static readonly TimeSpan EventWait = TimeSpan.FromSeconds(2), EventPoll = TimeSpan.FromMilliseconds(20);
+
     readonly OutsideData outside = new(folder);
     long? shutdownSeenAt;
 
@@ -16,14 +19,19 @@ sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, F
     public bool HasSeenShutdown => shutdownSeenAt is { } at && host.Clock.GetElapsedTime(at) < ShutdownTime;
 
     /// <summary>What the hook has noted. Without that, the node has seen the end first, or the start has failed.</summary>
-    public RunEnd Observe(Guid guest, string name, HostRun run)
+    public async Task<RunEnd> ObserveAsync(Guid guest, string name, HostRun run)
     {
-        if (RunEnd.Read(folder, guest, run) is { } noted)
+        if (RunEnd.Read(folder, guest, run) is not { } end)
         {
-            return noted;
+            var reason = folder.IsStarting(name) ? RunEnd.NotStarted : LibvirtLog.ReasonOfEnd(folder.Root, name);
+            end = new(run.Id, run.Boot, reason, isHostStopping());
         }
-        var reason = folder.IsStarting(name) ? RunEnd.NotStarted : LibvirtLog.ReasonOfEnd(folder.Root, name);
-        return new(run.Id, run.Boot, reason, isHostStopping());
+        var (watch, began) = (host.Guests.At(LibvirtAddress.Of(guest)).Watch, host.Clock.GetTimestamp());
+        while (end.MayBeReboot && watch?.State is { ShutdownReason: null, Connected: true } && host.Clock.GetElapsedTime(began) < EventWait)
+        {
+            await host.PauseAsync(EventPoll);
+        }
+        return end.WithQemusReason(watch?.State.ShutdownReason);
     }
 
     /// <summary>Whether the record lacks the end, or its reason, which a libvirt that was down logs only on its return.</summary>
@@ -50,6 +58,7 @@ sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, F
         }
         // H28: another manager decides what should run.
         var down = record.IsStopWanted || folder.Manager is not null ? null : end?.DownCauseOf(RestartMark.IsIn(record));
+        record = record with { Memory = SavedMemory.AfterRun(folder, guest.Name, end) };
         // A user who stops a guest gives up a drive that only the running guest has.
         return record with { Down = down, Outside = outside.OfStopped(guest) ?? (down is null ? null : record.Outside) };
     }

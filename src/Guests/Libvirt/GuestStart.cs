@@ -41,6 +41,14 @@ sealed class GuestStart(
         {
             coldStart.RequireErrorPolicy(domain, verified, isAutostart);
         }
+        if (!isIncoming && isRegistered && !isRestart)
+        {
+            await definitions.Obstacles.RefuseRegisteredAsync(domain.Uuid);
+        }
+        if (!isIncoming && !definitions.MayBeRegistered(domain, all))
+        {
+            await definitions.Obstacles.RefuseUnregisteredAsync(domain, verified.FindAll(one => !one.Disk.Xml.ReadOnly));
+        }
         saved.Begin(domain);
         var next = DefinitionAction.Begin;
         foreach (var disk in verified)

@@ -36,6 +36,9 @@ interface ILibvirtDomains
 
     Task<bool> HasManagedSaveAsync(Guid guest);
 
+    /// <summary>Deletes the guest's managed save, if it has one.</summary>
+    Task DiscardMemoryAsync(Guid guest);
+
     Task DefineAsync(DomainXml domain);
 
     /// <summary>Removes a definition, and leaves its NVRAM.</summary>

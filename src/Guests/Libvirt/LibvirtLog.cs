@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace OvirtSpm.Guests.Libvirt;
 
-/// <summary>Reads why a guest's QEMU has ended. libvirt does not tell its hook, but writes the reason to the guest's log first.</summary>
+/// <summary>Reads why a guest's QEMU has ended. libvirt writes the reason to the guest's log before it calls its hook.</summary>
 static partial class LibvirtLog
 {
     const int TailBytes = 64 << 10;

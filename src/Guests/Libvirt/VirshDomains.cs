@@ -31,6 +31,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task<bool> HasManagedSaveAsync(Guid guest) => Virsh.HasManagedSaveAsync(guest);
 
+    public Task DiscardMemoryAsync(Guid guest) => Virsh.RunAsync("managedsave-remove", $"{guest}");
+
     public Task DefineAsync(DomainXml domain) => EditAsync(domain.Uuid, DomainPart.Stored, () => Virsh.DefineAsync(domain));
 
     public Task UndefineAsync(Guid guest) => Virsh.RunAsync("undefine", $"{guest}", "--keep-nvram");

@@ -102,6 +102,9 @@ interface ILiveVolumes
     /// <summary>G7: a value that differs after the volume was written to; null for an image that has no data of its own.</summary>
     Task<string?> ContentVersionAsync(VolumeInfo volume);
 
+    /// <summary>The id of the host that last had the volume active for writing; null if the storage does not record one.</summary>
+    Task<int?> LastWriterAsync(VolumeInfo volume) => Task.FromResult<int?>(null);
+
     /// <summary>R40: whether the metadata, as it was last read, has the boot of that record as fenced.</summary>
     bool IsFenced(Formats.SpmVolume.HostRecord host) => false;
 }

@@ -49,6 +49,7 @@ sealed record GuestStanding(Standing State, string What = "")
     static GuestStanding OfClosedRun(WantedGuest guest) => guest.Down switch
     {
         DownCause.Crashed => Failed($"has crashed on '{guest.Host}'"),
+        DownCause.Rebooted => Failed($"has ended its run on '{guest.Host}' with a reboot"),
         DownCause.WithHost => Failed($"has been off since '{guest.Host}' shut down"),
         DownCause.Saved => Failed($"has been saved since '{guest.Host}' shut down"),
         _ => new(Standing.Unknown, $"has ended on '{guest.Host}' for an unknown reason"),

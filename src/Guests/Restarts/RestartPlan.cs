@@ -109,6 +109,10 @@ static class RestartPlan
         {
             return guest.DownFor < CrashPause ? $"the pool waits {CrashPause.TotalSeconds:0} s after a crash" : null;
         }
+        if (guest.Down == DownCause.Rebooted)
+        {
+            return null;
+        }
         if (!guest.IsOpen)
         {
             var isAway = guest.Answer is null && site.Find(guest.Host) is { IsGone: false };

@@ -186,6 +186,7 @@ sealed class RestartTarget(
         {
             null => $"a failure of '{note.Host}'",
             DownCause.Crashed => $"a crash of its QEMU on '{note.Host}'",
+            DownCause.Rebooted => "a reboot that had ended its run",
             _ => $"a shutdown of '{note.Host}'",
         };
         var number = guest.Valid.NeedsAttempt() ? $" (attempt {guest.Valid.Restarts!.Count} of {RestartAttempt.Limit})" : "";

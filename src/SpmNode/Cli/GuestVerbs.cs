@@ -17,7 +17,8 @@ static class GuestVerbs
         Watch(), List(), GuestInfoVerb.Create(), Forget(), GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
         MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
         DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestControlVerbs.Stop(),
-        GuestControlVerbs.Set(), WholeGuestVerbs.Clone(), WholeGuestVerbs.Delete(), GuestRestoreVerb.Create(),
+        GuestControlVerbs.DiscardMemory(), GuestControlVerbs.Set(), WholeGuestVerbs.Clone(), WholeGuestVerbs.Delete(),
+        GuestRestoreVerb.Create(),
     };
 
     static Command Watch()

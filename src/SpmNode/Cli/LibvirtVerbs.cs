@@ -51,8 +51,14 @@ static class LibvirtVerbs
             var xml = await Console.In.ReadToEndAsync(stop);
             try
             {
-                await (operation is "migrate" or "restore" or "prepare" or "release"
-                    ? RunHookAsync(parsed, operation, DomainXml.Parse(xml), stop) : Task.CompletedTask);
+                if (operation == "release")
+                {
+                    DefinitionHook.NoteEnd(DomainXml.Parse(xml), parsed.GetValue(words)!.ElementAtOrDefault(3));
+                }
+                if (operation is "migrate" or "restore" or "prepare" or "release")
+                {
+                    await RunHookAsync(parsed, operation, DomainXml.Parse(xml), stop);
+                }
             }
             catch (Exception failed) when (operation == "restore" && HasManagedSave(parsed.GetValue(words)![0]))
             {
@@ -77,10 +83,6 @@ static class LibvirtVerbs
         if (operation == "prepare")
         {
             RefusedRestore.ThrowIfMarked(domain);
-        }
-        if (operation == "release")
-        {
-            DefinitionHook.NoteEnd(domain);
         }
         var (host, start) = (HostDomains.Read(), new BootStart(domain));
         var layers = domain.Disks.SelectMany(disk => disk.Layers).ToList();
@@ -128,7 +130,8 @@ static class LibvirtVerbs
             .Where(entry => entry.Name == MetadataEntries.Revision || MetadataEntries.BelongsToRun(entry))),
         domain.HasOwnMonitor ? new XElement(DomainXml.Qemu + "commandline",
             new XElement(DomainXml.Qemu + "arg", new XAttribute("value", "-qmp"))) : null,
-        new XElement("devices", domain.Disks.Select(disk => disk.Element))).ToString(SaveOptions.DisableFormatting);
+        new XElement("devices", domain.Disks.Select(disk => disk.Element), domain.Root.Elements("devices").Elements("tpm")))
+        .ToString(SaveOptions.DisableFormatting);
 
     static HostDomain OwnerOf(DomainLayer layer, HostDomains host) => host.All.FirstOrDefault(domain =>
         domain.Name != DomainSet.First && (layer.Path.StartsWith($"{domain.Options.State}/", StringComparison.Ordinal)

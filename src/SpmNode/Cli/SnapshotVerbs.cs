@@ -178,12 +178,6 @@ static class SnapshotVerbs
             var (volume, name) = Named(parsed);
             var found = await call.AskAsync(new ListSnapshotsRequest(volume));
             var newer = found.Snapshots.TakeWhile(one => one.Name != name[(name.LastIndexOf('@') + 1)..] && one.Volume != name).Select(one => $"'{one.Name}'").ToList();
-            if (call.Target.Url is { } url && newer.Count < found.Snapshots.Count)
-            {
-                // The question below covers these warnings too.
-                var context = CommandContext.Create() with { Confirm = () => true };
-                await new StoppedGuestCheck(context, url).BeforeChangeAsync(found.Volume, goesBackInTime: true);
-            }
             if (!parsed.GetValue(yes))
             {
                 await Console.Error.WriteLineAsync(newer.Count == found.Snapshots.Count ? throw Refusal.NotFound(
@@ -194,6 +188,10 @@ static class SnapshotVerbs
                 {
                     throw Refusal.Conflict("nothing was changed. Use --yes to proceed.");
                 }
+            }
+            if (call.Target.Url is { } url && newer.Count < found.Snapshots.Count)
+            {
+                await new StoppedGuestCheck(CommandContext.Create(), url).BeforeChangeAsync(found.Volume, goesBackInTime: true);
             }
             // A repetition finds another top, so it must name the disk as the first request did.
             var request = new RevertDiskRequest(name, LiveOptions.DropOf(parsed, drop))

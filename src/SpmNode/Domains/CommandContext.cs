@@ -23,7 +23,7 @@ static class CommandContext
         Doubles = Doubles,
         Stop = stop,
         HasHungUp = () => HasHungUp,
-        Confirm = () => Console.IsInputRedirected || Console.IsErrorRedirected || Output.Confirm(),
+        ConfirmDiscard = ConfirmDiscard,
         ShowBar = (label, act) => TerminalProgress.RunAsync(label, asJson, async bar =>
         {
             await act(bar);
@@ -42,6 +42,27 @@ static class CommandContext
     public static Task CheckGuestsAsync(string? url, string disk) =>
         url is null ? Task.CompletedTask : new StoppedGuestCheck(Create(), url).BeforeChangeAsync(disk);
 
+    /// <summary>G7: on a terminal, offers to discard the saved memory for which a node has refused a request, and repeats that.</summary>
+    public static async Task<T> OfferDiscardAsync<T>(NodeClient node, string guest, Func<Task<T>> request)
+    {
+        try
+        {
+            return await request();
+        }
+        catch (Refusal saved) when (saved.Reason == GuestRequest.SavedMemory)
+        {
+            if (!ConfirmDiscard(saved))
+            {
+                throw;
+            }
+        }
+        foreach (var warning in (await node.DiscardMemoryAsync(guest)).Warnings ?? [])
+        {
+            Note($"warning: {warning}");
+        }
+        return await request();
+    }
+
     /// <summary>Adds the host's domain to the context of a command that was not routed, because the host has only one.</summary>
     public static WorkflowContext WithHostDomains(this WorkflowContext context) =>
         context with { Domains = DomainRoute.Current ?? HostDomains.Read().Nodes };
@@ -50,6 +71,17 @@ static class CommandContext
 
     public static string Describe(DrainedDisk disk) =>
         $"{disk.Alias ?? disk.Volume}: {(disk.Error is null ? $"moved to {disk.To}" : $"not moved: {disk.Error}")}";
+
+    /// <exception cref="Refusal">The user has said no, and need not read the cause twice.</exception>
+    static bool ConfirmDiscard(Refusal saved)
+    {
+        if (Console.IsInputRedirected || Console.IsErrorRedirected)
+        {
+            return false;
+        }
+        Note($"{saved.Message} If you proceed, the memory is discarded now.");
+        return Output.Confirm() ? true : throw Refusal.Conflict("nothing was changed.");
+    }
 
     /// <summary>Prints notes and drained disks as they come.</summary>
     static DiskProgress Print(IProgress<double>? bar, bool asJson) => new(bar, (before, now) =>

@@ -11,11 +11,12 @@ static class DefinitionHook
     static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(120), PublishTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>H29: call this for a release, before any node is asked.</summary>
-    public static void NoteEnd(DomainXml domain)
+    /// <param name="told">The hook's last argument.</param>
+    public static void NoteEnd(DomainXml domain, string? told)
     {
         try
         {
-            RunEnd.Note(new GuestFolder(NodeOptions.GuestFiles, ""), domain, BootId.Read(), NodeUnit.IsHostStopping);
+            RunEnd.Note(new GuestFolder(NodeOptions.GuestFiles, ""), domain, BootId.Read(), NodeUnit.IsHostStopping, told);
         }
         catch (Exception failed) when (Defects.IsExpected(failed))
         {

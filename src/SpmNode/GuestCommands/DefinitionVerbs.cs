@@ -3,7 +3,6 @@ using System.Text;
 using System.Xml;
 using System.Xml.Linq;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
@@ -65,17 +64,24 @@ static class DefinitionVerbs
 
     public static Command Start()
     {
-        var force = new Option<bool>("--force") { Description = "give up the guest's data that is on another host and not in the pool" };
+        var force = new Option<bool>("--force")
+        {
+            Description = "start it also on a host that is not among its hosts, and give up its saved memory and data on another host",
+        };
         var command = Verb(
             "start", "Define a registered guest in the host's libvirt, and start it with its UEFI variables and TPM.",
-            (node, guest, parsed) => parsed.GetValue<string>("--on")?.Trim() == Anywhere
-                ? node.StartGuestAsync(guest, new(parsed.GetValue(force), Anywhere: true))
-                : StartAsync(node, guest, parsed.GetValue(force)),
-            guest => $"is running on '{guest.Host}'");
+            StartAsync, guest => $"is running on '{guest.Host}'");
         command.Options.Single(option => option.Name == "--on").Description =
             $"name or host id of the host, or {Anywhere}: the guest's own, or else the one with most free memory; by default this one";
         command.Options.Insert(0, force);
         return command;
+
+        Task<DefinitionReply> StartAsync(NodeClient node, string guest, ParseResult parsed)
+        {
+            var isAnywhere = parsed.GetValue<string>("--on")?.Trim() == Anywhere;
+            var request = new StartGuestRequest(parsed.GetValue(force), Anywhere: isAnywhere ? true : null);
+            return CommandContext.OfferDiscardAsync(node, guest, () => node.StartGuestAsync(guest, request));
+        }
     }
 
     public static void Warn(params IEnumerable<string>? warnings) =>
@@ -105,33 +111,6 @@ static class DefinitionVerbs
 
     static async Task<OtherDefinitions> OtherHostsAsync(NodeClient node) =>
         new(CommandContext.Create(), node.Address, (await node.StatusAsync()).Name);
-
-    static async Task<DefinitionReply> StartAsync(NodeClient node, string guest, bool force)
-    {
-        if (await TryFindAsync(node, guest) is { } found)
-        {
-            var here = (await node.StatusAsync()).Name;
-            // Only the domain that has the guest's first disk finds anything.
-            foreach (var url in DomainRoute.Current?.All.Select(domain => domain.Url) ?? [node.Address])
-            {
-                await new StoppedGuestCheck(CommandContext.Create(), url).BeforeStartAsync(found, here);
-            }
-        }
-        return await node.StartGuestAsync(guest, force ? new(Force: true) : null);
-    }
-
-    static async Task<DefinitionReply?> TryFindAsync(NodeClient node, string guest)
-    {
-        try
-        {
-            return await node.Steps.FindAsync(guest);
-        }
-        catch (Refusal)
-        {
-            // The start reports the cause.
-            return null;
-        }
-    }
 
     public static Command Verb(
         string name, string description, Func<NodeClient, string, ParseResult, Task<DefinitionReply>> call,

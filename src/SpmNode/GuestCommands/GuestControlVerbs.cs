@@ -1,9 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
-/// <summary><c>spm guest stop</c> and <c>set</c>.</summary>
+/// <summary><c>spm guest stop</c>, <c>discard-memory</c> and <c>set</c>.</summary>
 static class GuestControlVerbs
 {
     public static Command Stop()
@@ -11,9 +12,27 @@ static class GuestControlVerbs
         var force = new Option<bool>("--force") { Description = "cut the guest's power, instead of pressing its power button" };
         var command = DefinitionVerbs.Verb(
             "stop", "Shut a registered guest down, on whichever host it runs. It stays off until it is started again.",
-            (node, guest, parsed) => node.StopGuestAsync(guest, new(parsed.GetValue(force))), _ => "is stopped");
+            (node, guest, parsed) => node.StopGuestAsync(guest, new(parsed.GetValue(force))), guest => $"is {guest.State}");
         command.Options.Insert(0, force);
         return command;
+    }
+
+    public static Command DiscardMemory()
+    {
+        var guest = new Argument<string>("guest") { Description = "name or UUID of the libvirt domain" };
+        var (on, url, json) = (CommonOptions.On(), CommonOptions.Url(), CommonOptions.Json());
+        var command = new Command("discard-memory", "Give up a guest's saved memory, which is like a power cut.")
+        {
+            guest, on, url, json,
+        };
+        command.SetAction(async parsed =>
+        {
+            await using var node = await CommonOptions.NodeAt(parsed, url).OnAsync(parsed.GetValue(on));
+            var reply = await node.DiscardMemoryAsync(parsed.GetValue(guest)!);
+            DefinitionVerbs.Warn(reply.Warnings);
+            Output.Print(parsed.GetValue(json), reply, PlainText.Line($"guest '{reply.Guest}' has no saved memory"));
+        });
+        return command.In(DomainScope.Home);
     }
 
     public static Command Set()

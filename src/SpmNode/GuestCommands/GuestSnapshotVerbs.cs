@@ -54,8 +54,12 @@ sealed class GuestSnapshotVerbs(string? url, string guest, string? id, bool asJs
         Call.Print(await Call.RunAsync("reverting", request with { Disk = guest }), $"reverted guest '{guest}' to '{request.Snapshot}'");
     }
 
-    public async Task DeleteAsync(DeleteGuestSnapshotRequest request) => Call.Print(
-        await Call.RunAsync("merging", request with { Disk = guest }), $"deleted snapshot '{request.Snapshot}' of guest '{guest}'");
+    public async Task DeleteAsync(DeleteGuestSnapshotRequest request)
+    {
+        await using var node = TokenClient.OfUser(Url);
+        var reply = await CommandContext.OfferDiscardAsync(node, guest, () => Call.RunAsync("merging", request with { Disk = guest }));
+        Call.Print(reply, $"deleted snapshot '{request.Snapshot}' of guest '{guest}'");
+    }
 
     /// <summary>A node on local storage keeps no records.</summary>
     static bool HasNoRecord(Refusal refusal) => refusal.Reason == GuestRequest.NotRegistered || refusal.Code == RefusalCode.Unsupported;

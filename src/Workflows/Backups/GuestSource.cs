@@ -136,7 +136,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
                 (disk.IsCdrom ? source : disk.Element).Remove();
             }
         }
-        return (archive with { Definition = copy }).Format();
+        return (archive with { Definition = copy, Settings = isCopy ? archive.Settings?.ForCopy() : archive.Settings }).Format();
     }
 
     public async Task DefineAsync(NodeClient node, DefinitionReply guest)

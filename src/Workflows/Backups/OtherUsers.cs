@@ -16,10 +16,10 @@ sealed class OtherUsers(WorkflowContext context, string url, IReadOnlyList<Volum
         // This host also knows a namesake of the guest, which the other hosts report only by name.
         here ??= await GuestLookup.ReadAsync(context, node, DiskSummary.Of(volumes));
         var (everywhere, silent) = await DependentGuests.InPoolAsync(context.Connect, node, disk.Volume);
-        if (everywhere.Find(one => one.State == GuestUserReply.Saved && one.Guest == guest) is { Host: var host })
+        if (everywhere.Find(one => one.State == GuestUserReply.Saved && one.Guest == guest) is { } saved)
         {
-            throw Refusal.Conflict($"guest '{guest}' is saved on '{host}'. Start it there and shut it down, or discard its memory "
-                + $"with {Advice.DiscardSavedMemory(guest)}.");
+            throw Refusal.Conflict($"guest '{guest}' is saved on '{saved.Host}'. Start it there and shut it down, or discard its memory "
+                + $"with {Advice.DiscardMemory(guest, DependentGuests.HostToAsk(saved))}.");
         }
         if (silent is not [])
         {

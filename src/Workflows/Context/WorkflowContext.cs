@@ -31,8 +31,8 @@ sealed record WorkflowContext(ConnectNode Connect)
     /// <summary>True once the user's terminal has closed. A task that a node completes by itself is then left running.</summary>
     public Func<bool> HasHungUp { get; init; } = () => false;
 
-    /// <summary>Asks the user whether to proceed despite the last warnings. Without a terminal, the answer is yes.</summary>
-    public Func<bool> Confirm { get; init; } = () => true;
+    /// <summary>Shows why saved memory is in the way, and asks whether to discard it. Without a terminal, the answer is no.</summary>
+    public Func<Refusal, bool> ConfirmDiscard { get; init; } = _ => false;
 
     /// <summary>Runs a part of the operation with its own progress bar. If null, the parts report to <see cref="Progress"/>.</summary>
     public Func<string, Func<IProgress<double>, Task>, Task>? ShowBar { get; init; }

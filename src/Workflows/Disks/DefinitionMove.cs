@@ -27,7 +27,7 @@ static class DefinitionMove
             await inSource.DropAsync(guest);
             throw Refusal.Conflict($"an earlier move has put '{reference}' into a third domain, and is now complete. Move it from there.");
         }
-        if (own?.State != DefinitionReply.Moving && there is { State: DefinitionReply.Running or DefinitionReply.Stopped })
+        if (own?.State != DefinitionReply.Moving && there is { State: not (DefinitionReply.Moving or DefinitionReply.Damaged) })
         {
             throw Guests.Definitions.GuestDoubles.SeveralRecords(there.Name);
         }

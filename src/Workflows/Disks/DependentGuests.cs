@@ -31,7 +31,7 @@ static class DependentGuests
                 new DefinedGuestReply(user.Name, user.Libvirt is null ? user.Host ?? self : self)
                 {
                     State = user.Libvirt ?? DefinedGuestReply.Registered,
-                    HasGenerationId = user.HasGenerationId,
+                    HasGenerationId = user.HasGenerationId, SavedOn = user.SavedOn, HasTpm = user.HasTpm,
                     Snapshots = disk.Snapshots.Select(one => one.Volume).Where(one => user.Disks.Any(used => used.Volume == one))
                         .ToList() is [_, ..] read ? read : null,
                 }),
@@ -46,6 +46,10 @@ static class DependentGuests
         var silent = hosts[false].ToList();
         var found = await PoolHosts.CollectAsync(
             connect, node.Address, hosts[true], at => at.DefinitionsAsync(disk), (at, _) => silent.Add(at));
+        // The record stands in for a host that does not answer.
+        found = found.ConvertAll(one => one.SavedOn is { } saving && silent.Contains(saving)
+            ? one with { Host = saving, State = GuestUserReply.Saved } : one);
+        found = [.. found.DistinctBy(one => (one.Guest, one.Host, one.State))];
         // Every host reports a registered guest.
         var defined = found.FindAll(one => one.State != DefinedGuestReply.Registered);
         return ([.. defined, .. found.ExceptBy(defined.Select(one => one.Guest), one => one.Guest)], silent);
@@ -55,13 +59,20 @@ static class DependentGuests
     public static async Task RefuseSavedAsync(WorkflowContext context, string url, string disk)
     {
         var guests = await FindOrWarnAsync(context, url, disk, "is saved with a disk that is moved", Timeout.InfiniteTimeSpan);
-        if (guests.Find(one => one.State == GuestUserReply.Saved) is var (guest, host))
+        if (guests.Find(one => one.State == GuestUserReply.Saved) is { } saved)
         {
-            throw Refusal.Conflict($"guest '{guest}' is saved on '{host}', and could not resume after a move of its disk. "
-                + $"Run 'virsh start {Shell.Domain(guest)}' there, or discard its memory with "
-                + $"{Advice.DiscardSavedMemory(guest)}.");
+            throw RefusalOfSaved(saved, "a move of its disk");
         }
     }
+
+    /// <param name="change">What would make the memory unusable.</param>
+    public static Refusal RefusalOfSaved(DefinedGuestReply saved, string change) => Refusal.Conflict(
+        $"guest '{saved.Guest}' is saved on '{saved.Host}', and could not resume after {change}. Start it there first, or discard its "
+        + $"memory, which is like a power cut, with {Advice.DiscardMemory(saved.Guest, HostToAsk(saved))}.")
+        .Because(GuestRequest.SavedMemory);
+
+    /// <returns>Null if any host can discard the memory, because the guest's record has it.</returns>
+    public static string? HostToAsk(DefinedGuestReply saved) => saved.SavedOn == saved.Host ? null : saved.Host;
 
     /// <summary>A merge overwrites the snapshot's volume and deletes the next one, so a guest that names either cannot start.</summary>
     public static async Task RefuseSnapshotReadersAsync(WorkflowContext context, string url, DeleteSnapshotRequest asked)
@@ -82,7 +93,7 @@ static class DependentGuests
             if (readers.Find(one => one.Snapshots!.Contains(layer.Volume)) is (var guest, var host) { State: var state })
             {
                 var saved = state != GuestUserReply.Saved ? ""
-                    : $" Before that, resume the guest, or discard its memory with {Advice.DiscardSavedMemory(guest)}.";
+                    : $" Before that, resume the guest, or discard its memory with {Advice.DiscardMemory(guest, host)}.";
                 throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
                     + $"this deletion changes. Run 'spm guest detach {Shell.Names(guest, layer.Volume)}' there first."
                     + saved);

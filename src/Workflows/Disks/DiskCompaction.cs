@@ -21,6 +21,8 @@ sealed class DiskCompaction(WorkflowContext context, NodeClient node)
         {
             RefuseInternalSnapshots(chain);
         }
+        // The pull checks this too, but only after the snapshot has been taken.
+        await new StoppedGuestCheck(context, node.Address).BeforeChangeAsync(top.Volume);
         await ReduceSnapshotsAsync(chain);
         context.Progress.Step = (0, 0);
         (top, var left) = await ResumeAsync(top, chain, asked.DropInternalSnapshots);

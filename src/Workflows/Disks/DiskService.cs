@@ -31,6 +31,15 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
     public async Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
         await DependentGuests.OnHostAsync(node, await DiskCatalog.SummaryAsync(node, disk));
 
+    public async Task RefuseSavedAsync(string disk)
+    {
+        if (node.GuestControl is { } control && await control.MayHaveSavedGuestsAsync())
+        {
+            var asNode = new WorkflowContext(ContextOf(Caller.Anonymous).ConnectAsNode);
+            await new StoppedGuestCheck(asNode, self).BeforeChangeAsync(disk);
+        }
+    }
+
     public Task<TaskReply> RunAsync(Caller caller, DiskRequest request, bool waits) => ForAsync(caller, async (context, own) =>
     {
         if (request.Request is { } id && !RequestId.TryParse(id, out _))

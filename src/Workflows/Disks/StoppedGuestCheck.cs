@@ -1,6 +1,6 @@
 namespace OvirtSpm.Workflows.Disks;
 
-/// <summary>Tells the user beforehand what a command does to the stopped guests of a disk.</summary>
+/// <summary>Finds beforehand what a change of a disk does to its stopped guests.</summary>
 /// <param name="url">A node of the disk's domain.</param>
 sealed class StoppedGuestCheck(WorkflowContext context, string url)
 {
@@ -8,7 +8,7 @@ sealed class StoppedGuestCheck(WorkflowContext context, string url)
 
     /// <summary>G7: call this before a merge, a resize, a compaction or a rollback.</summary>
     /// <param name="goesBackInTime">The disk returns to earlier content.</param>
-    /// <exception cref="Refusal">The user does not want to lose a guest's saved memory.</exception>
+    /// <exception cref="Refusal">A guest is saved, and the user has not agreed to discard its memory.</exception>
     public async Task BeforeChangeAsync(string disk, bool goesBackInTime = false)
     {
         if (await FindGuestsAsync(disk) is not [_, ..] guests)
@@ -20,23 +20,11 @@ sealed class StoppedGuestCheck(WorkflowContext context, string url)
             context.Warn($"guest '{guest.Guest}' learns of a rollback only by a new generation id. Before its next start, run "
                 + $"{Advice.SetGenerationId(guest.Guest, Guid.NewGuid())} on '{guest.Host}'. Register a registered guest again");
         }
-        Confirm(guests.FindAll(IsSaved), "this change of its disk");
-    }
-
-    /// <summary>G7: a start on another host opens the disks for writing.</summary>
-    /// <param name="host">The host that is about to start the guest.</param>
-    /// <inheritdoc cref="BeforeChangeAsync"/>
-    public async Task BeforeStartAsync(DefinitionReply guest, string host)
-    {
-        if (guest is not { State: DefinitionReply.Stopped, Disks: [var disk, ..] } || guest.Host == host)
+        foreach (var guest in guests.Where(one => one.State == GuestUserReply.Saved))
         {
-            return;
+            await DiscardAsync(guest);
         }
-        var guests = await FindGuestsAsync(disk);
-        Confirm(guests.FindAll(one => IsSaved(one) && one.Guest == guest.Name && one.Host != host), $"a start on '{host}'");
     }
-
-    static bool IsSaved(DefinedGuestReply guest) => guest.State == GuestUserReply.Saved;
 
     /// <summary>The disk of a running guest, which is the usual case, costs no query to the other hosts.</summary>
     async Task<List<DefinedGuestReply>> FindGuestsAsync(string disk)
@@ -57,16 +45,18 @@ sealed class StoppedGuestCheck(WorkflowContext context, string url)
         return await DependentGuests.FindOrWarnAsync(context, url, disk, "is saved with this disk", Timeout);
     }
 
-    void Confirm(List<DefinedGuestReply> saved, string cause)
+    async Task DiscardAsync(DefinedGuestReply guest)
     {
-        foreach (var guest in saved)
+        var refusal = DependentGuests.RefusalOfSaved(guest, "this change of its disk");
+        if (!context.ConfirmDiscard(refusal))
         {
-            context.Warn($"guest '{guest.Guest}' is saved on '{guest.Host}', and cannot resume after {cause}. Booting it instead is like a "
-                + $"power cut. To avoid that, first run 'virsh start {Shell.Domain(guest.Guest)}' there");
+            throw refusal;
         }
-        if (saved is not [] && !context.Confirm())
+        await using var node = context.Connect(url);
+        var reply = await (await node.OnAsync(DependentGuests.HostToAsk(guest))).DiscardMemoryAsync(guest.Guest);
+        foreach (var warning in reply.Warnings ?? [])
         {
-            throw Refusal.Conflict("nothing was changed.");
+            context.Warn(warning);
         }
     }
 }

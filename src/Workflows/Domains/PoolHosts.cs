@@ -5,7 +5,7 @@ static class PoolHosts
 {
     static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(5);
 
-    public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Url.Length: > 0 };
+    public static bool MayAnswer(HostReply host) => host.MayAnswer();
 
     /// <param name="hosts">Names or host ids.</param>
     public static async Task<List<T>> CollectAsync<T>(

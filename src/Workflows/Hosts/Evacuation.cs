@@ -218,7 +218,8 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
         foreach (var (url, guest) in registered.OrderByDescending(one => target is null ? one.Guest.MemoryBytes : 0))
         {
             // A start on another host would make saved memory unusable.
-            var isOff = guest is { State: DefinitionReply.Stopped or DefinitionReply.Stopping } or { Down: DownCause.Saved };
+            var isOff = guest is { State: DefinitionReply.Stopped or DefinitionReply.Stopping or DefinitionReply.Saved }
+                or { Down: DownCause.Saved };
             if (!isOff && !outcomes.Exists(done => done.Guest == guest.Name))
             {
                 await TryAsync(guest.Name, EvacuatedGuest.Started, () => StartAsync(url, guest));

@@ -85,7 +85,8 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
             throw;
         }
         // Two machines must not share the secrets of a TPM.
-        var copy = await home.Steps.RestoreAsync(name, new GuestArchive(definition, archive.Firmware.Part(FirmwareState.Nvram)).Format());
+        var cloned = new GuestArchive(definition, archive.Firmware.Part(FirmwareState.Nvram)) { Settings = archive.Settings?.ForCopy() };
+        var copy = await home.Steps.RestoreAsync(name, cloned.Format());
         original.Report(copy);
         return copy;
     }

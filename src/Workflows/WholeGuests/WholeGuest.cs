@@ -85,9 +85,10 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
         {
             return null;
         }
-        var users = await PoolHosts.CollectAsync(context.Connect, disk.Domain.Url, [host], node => node.DefinitionsAsync(disk.Top.Volume));
-        var isSaved = Reply.Down == DownCause.Saved || users.Exists(user => user.Guest == Name && user.State == GuestUserReply.Saved);
-        return isSaved ? host : null;
+        var isSaved = false;
+        var users = await PoolHosts.CollectAsync(context.Connect, disk.Domain.Url, [host], node => node.DefinitionsAsync(disk.Top.Volume),
+            onFailure: (_, _) => isSaved = Reply.State == DefinitionReply.Saved);
+        return isSaved || users.Exists(user => user.Guest == Name && user.State == GuestUserReply.Saved) ? host : null;
     }
 
     /// <summary>H34: has the guest's own host save its edits now, before the record's definition is used elsewhere.</summary>
@@ -96,7 +97,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
     public async Task<bool> SaveEditsAsync()
     {
         var editors = Reply.Host is { } own ? [own] : record.DefinedOn ?? [];
-        if (Reply.State != DefinitionReply.Stopped || editors is [])
+        if (Reply.State is not (DefinitionReply.Stopped or DefinitionReply.Saved) || editors is [])
         {
             return false;
         }

@@ -22,10 +22,6 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         // Its own host also explains why a blocked or damaged guest cannot start.
         var host = found.IsRunning || reply.State is DefinitionReply.Moving or DefinitionReply.Damaged ? reply.Host
             : (await loads.ChooseAsync(reply.Name, HostLoads.MemoryOf(reply), reply))[0];
-        if (host != reply.Host && reply.Host is not null)
-        {
-            await RefuseSavedAsync(context, found);
-        }
         await using var there = context.Connect(self);
         return await (await there.OnAsync(host)).StartGuestAsync($"{reply.Uuid}", request);
     }
@@ -94,17 +90,6 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
             await found.AskAsync(null, own => own.Steps.DefineAsync($"{found.Reply.Uuid}"));
         }
         return null;
-    }
-
-    /// <summary>G7: a start on another host would make the saved memory unusable.</summary>
-    static async Task RefuseSavedAsync(WorkflowContext context, WholeGuest guest)
-    {
-        var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
-        if (guest.Reply.Disks.SelectMany(pool.WithId).FirstOrDefault() is { } disk && await guest.FindSavingHostAsync(disk) is not null)
-        {
-            throw Refusal.Conflict($"guest '{guest.Name}' is saved on '{guest.Reply.Host}', which receives no guests now. Start it "
-                + "there, or name another host to give up its memory.");
-        }
     }
 
     async Task<WholeGuest?> TryReadAsync(WorkflowContext context, string guest)

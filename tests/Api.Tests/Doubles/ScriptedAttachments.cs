@@ -30,6 +30,10 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitio
 
     public Task<DefinitionReply> RereadAsync(string guest) => Task.FromResult(registered);
 
+    public Task<DiscardMemoryReply> DiscardMemoryAsync(string guest) => Task.FromResult(new DiscardMemoryReply(guest));
+
+    public Task<bool> MayHaveSavedGuestsAsync() => Task.FromResult(false);
+
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => Task.FromResult(new DefinitionStepReply(registered));
 
     public Task<AttachmentReply> AttachAsync(string disk, AttachRequest request) => GetAsync(disk);

@@ -19,7 +19,7 @@ sealed class GuestWalk
     [
         Start, Start, Start, Start, StartWithVirsh, Stop, Stop, WriteFirmware, WriteFirmware, WriteFirmware, Wait, Fence,
         Register, Register, RegisterFile, Edit, ExchangeDisk, EditFirmware, Undefine, Unregister, InstallNamesake, FailMigration,
-        RegisterTypo, Unplug, RollBack, ListUsers,
+        RegisterTypo, Unplug, RollBack, ListUsers, RenameAndBack,
     ];
 
     /// <returns>The violated rule and the steps that led to it; null if all rules held.</returns>
@@ -214,6 +214,34 @@ sealed class GuestWalk
         world.CancelCrash();
         site.Step(host, new(DefinitionAction.BeginRollback, "vm", Data: data));
         site.Step(host, new(DefinitionAction.EndRollback, "vm", Data: data));
+    }
+
+    /// <summary>As <c>virsh domrename</c> and <c>spm guest register</c> on the guest's last host. The other steps need the name.</summary>
+    void RenameAndBack(GuestHost host)
+    {
+        if (site.Stored() is not { IsRunning: false } record || record.Host != host.Name || host.Libvirt.Running is not null)
+        {
+            return;
+        }
+        world.CancelCrash();
+        site.Step(host, DefinitionAction.Define);
+        Rename(host, "vm", "other");
+        Rename(host, "other", "vm");
+    }
+
+    void Rename(GuestHost host, string from, string to)
+    {
+        // libvirt keeps the path of the UEFI variables.
+        var renamed = PortableXml.Edit(GuestSite.DefinedOn(host)!, copy =>
+        {
+            copy.Root.SetElementValue("name", to);
+            copy.Root.Element("os")!.SetElementValue("nvram", GuestSite.FilesOf(host)[0][host.Folder.Root.Length..]);
+        });
+        host.Libvirt.Undefine(from);
+        host.Libvirt.Define(renamed);
+        site.MoveRecordToFirstHalf();
+        var failure = Record.Exception(() => site.Step(host, new(DefinitionAction.Register, to)));
+        Assert.True(failure is null, $"the guest cannot be renamed to '{to}': {failure?.Message}");
     }
 
     void ListUsers(GuestHost host)

@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Node.Hosting;
 
 namespace OvirtSpm.Guests.Tests.Model;
@@ -80,20 +81,54 @@ sealed class RestartModel : IDisposable
 
     /// <summary>The guest's QEMU ends, and libvirt calls the hook, whether or not the node runs.</summary>
     /// <inheritdoc cref="ScriptedLibvirt.Exit"/>
-    public void End(GuestHost host, string? reason)
+    /// <param name="told">The hook's last argument.</param>
+    public void End(GuestHost host, string? reason, string told = "-")
     {
         var domain = host.Libvirt.Exit(reason)!;
-        NoteEnd(host, domain);
+        NoteEnd(host, domain, told);
         var release = host.CallAsync(node => node.Libvirt!.HookAsync(new("release", $"{domain.Root}")));
         World.Scheduler.Run(World.Scheduler.Now + TimeSpan.FromMinutes(1), () => release.IsCompleted);
         _ = release.Exception;
     }
 
+    /// <summary>Ends a run that ends at a reboot too, as the first one of virt-install does.</summary>
+    /// <param name="qemusReason">The reason of QEMU's SHUTDOWN event; null if the node misses that.</param>
+    public void EndFirstRun(GuestHost host, string? qemusReason)
+    {
+        host.Libvirt.Run(PortableXml.Edit(host.Libvirt.Running!, copy => copy.Root.SetElementValue("on_reboot", "destroy")));
+        if (qemusReason is not null)
+        {
+            host.Qemu?.Kill();
+            host.Qemu = new ScriptedQemu(World, host, "running");
+            Site.Wait(10);
+            Assert.True(World.Await(host.CallAsync(_ => Task.FromResult(host.Session!.Raise(new GuestEvent.ShutDown(qemusReason))))));
+        }
+        End(host, RunEnd.Shutdown);
+    }
+
+    /// <summary>As <c>virsh managedsave</c>.</summary>
+    public void Save(GuestHost host)
+    {
+        ScriptedLibvirt.Write(host.Libvirt.SaveFileOf("vm"), $"{host.Libvirt.Running!.Root}");
+        End(host, RunEnd.Saved);
+    }
+
+    /// <summary>As <c>spm guest discard-memory</c>.</summary>
+    public DiscardMemoryReply DiscardMemory(GuestHost host) => Await(host, node => node.GuestControl!.DiscardMemoryAsync("vm"));
+
+    /// <summary>The guest's row in the list of that host.</summary>
+    public DefinitionReply Listed(GuestHost host) => Assert.Single(Await(host, node => node.Definitions!.ListAsync()));
+
     /// <summary>systemd has libvirt-guests stop the guest, and then switches the machine off.</summary>
     public void ShutDown(GuestHost host, string reason = "shutdown")
     {
         host.IsStopping = true;
-        if (host.Libvirt.Running is not null)
+        if (host.Libvirt.Running is not null && reason == RunEnd.Saved)
+        {
+            Save(host);
+            Pass(3);
+        }
+        else if (host.Libvirt.Running is not null)
         {
             End(host, reason);
             Pass(3);
@@ -127,10 +162,10 @@ sealed class RestartModel : IDisposable
     public void SetMaintenance(GuestHost host) =>
         World.Await(host.CallAsync(node => node.Hosts.SetPreferencesAsync(new HostWishesRequest(null, Maintenance: true))));
 
-    static void NoteEnd(GuestHost host, DomainXml domain)
+    static void NoteEnd(GuestHost host, DomainXml domain, string told = "-")
     {
         host.Qemu?.Kill();
-        RunEnd.Note(host.Folder, domain, host.Boot, () => host.IsStopping);
+        RunEnd.Note(host.Folder, domain, host.Boot, () => host.IsStopping, told);
     }
 
     static async Task ReleaseAsync(GuestHost host, DomainXml domain)

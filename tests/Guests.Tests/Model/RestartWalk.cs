@@ -11,8 +11,13 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
     /// <summary>The host that has the only note of the guest's stop.</summary>
     GuestHost? keeper;
 
+    bool isSaved;
+
     /// <summary>These happen in a healthy pool, at the beginning of a story.</summary>
-    Action[] Openings => [Start, Start, Stop, Migrate, StopDuringMigration, CrashDuringMigration, LoseMedium, Nothing];
+    Action[] Openings =>
+    [
+        Start, Start, Stop, Migrate, StopDuringMigration, CrashDuringMigration, LoseMedium, Nothing, RebootGuest, PowerFirstRunOff, Save,
+    ];
 
     Action<GuestHost>[] Events =>
     [
@@ -20,6 +25,8 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
     ];
 
     GuestHost? Runner => Array.Find(model.World.Hosts, host => host.Libvirt.Running is not null);
+
+    GuestHost? Saver => Array.Find(model.World.Hosts, host => host.Folder.HasManagedSave("vm"));
 
     /// <returns>The violated rule and the steps that led to it; null if all rules held.</returns>
     public static string? Run(ulong seed, int rounds)
@@ -85,8 +92,39 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
 
     void Start()
     {
-        model.Start(Runner ?? PickHost());
-        isWanted = true;
+        var host = Runner ?? PickHost();
+        if (Saver is { } saver && saver != host)
+        {
+            Assert.True(Record.Exception(() => model.Start(host)) is Refusal { Reason: GuestRequest.SavedMemory },
+                "G7: the saved guest has started on another host");
+            host = choice.Pick(2, "resume") == 0 ? saver : host;
+            if (host != saver)
+            {
+                model.DiscardMemory(host);
+            }
+        }
+        model.Start(host);
+        (isWanted, isSaved) = (true, false);
+    }
+
+    void RebootGuest()
+    {
+        Start();
+        model.EndFirstRun(Runner!, "guest-reset");
+    }
+
+    void PowerFirstRunOff()
+    {
+        Start();
+        model.EndFirstRun(Runner!, "guest-shutdown");
+        isWanted = false;
+    }
+
+    void Save()
+    {
+        Start();
+        model.Save(Runner!);
+        (isWanted, isSaved) = (false, true);
     }
 
     void Stop()
@@ -187,6 +225,8 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
         Assert.True(isWanted == false || Runner is not null, "H19: the wanted guest does not run");
         Assert.True(isWanted == true || Runner is null, "H29: the stopped guest runs");
         Assert.Empty(model.Warnings(ProblemCode.GuestInterrupted));
+        Assert.True(isSaved == (Saver is not null), "G7: the guest has lost its saved memory");
+        Assert.True(isSaved == (model.Listed(PickHost()).State == DefinitionReply.Saved), "G7: the list is wrong about saved memory");
         keeper = null;
         if (Runner is { } host)
         {

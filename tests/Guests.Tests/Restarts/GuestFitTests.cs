@@ -74,6 +74,36 @@ public sealed class GuestFitTests
     }
 
     [Fact]
+    public void H32_a_guest_with_a_directory_of_its_host_starts_elsewhere_only_by_force_and_keeps_its_host()
+    {
+        using var model = new RestartModel(devices: Folder);
+        model.Stop(model.Home);
+        model.Site.Step(model.Other, DefinitionAction.Define);
+
+        Assert.Contains("only on host2", Assert.Throws<Refusal>(() => model.Start(model.Other)).Message);
+        Assert.Throws<Refusal>(() => model.Site.Boot(model.Other, GuestSite.DefinedOn(model.Other)!));
+        model.Start(model.Other, force: true);
+
+        Assert.Equal(["host1"], model.RunsOn);
+        Assert.Equal(["host2"], model.Listed(model.Other).Hosts);
+    }
+
+    [Fact]
+    public void H32_a_guest_that_is_restored_from_its_archive_has_its_settings_and_the_host_of_its_directory()
+    {
+        using var model = new RestartModel(devices: Folder);
+        model.Set(model.Home, new(Autostart: true, Order: 7));
+        model.Stop(model.Home);
+        var archive = model.Site.Step(model.Home, DefinitionAction.Export).Data;
+        model.Site.Unregister(model.Home);
+
+        var restored = model.Site.Step(model.Other, new(DefinitionAction.Restore, "vm", Data: archive)).Guest!;
+
+        Assert.Equal(["host2"], restored.Hosts);
+        Assert.Equal((true, 7), (restored.Autostart, restored.Order));
+    }
+
+    [Fact]
     public void H32_a_guest_with_an_external_snapshot_starts_elsewhere_only_by_force()
     {
         using var model = new RestartModel();

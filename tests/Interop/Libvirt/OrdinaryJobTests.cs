@@ -38,9 +38,9 @@ public sealed partial class OrdinaryJobTests
         await pool.A.DoAsync("virt-xml vm --remove-device --disk target=sda; spm guest register vm; virsh start vm");
         await pool.A.WatchesAsync(disks: 1);
         await pool.A.DoAsync("virsh managedsave vm");
-        Assert.Contains("guest 'vm' is saved on 'hosta'", await pool.A.DoAsync("spm disk resize db 32M 2>&1"));
-        Assert.Contains("cannot resume after a start on 'hostb'", await pool.B.DoAsync("spm guest start vm 2>&1; virsh destroy vm"));
-        await pool.A.DoAsync("virsh managedsave-remove vm");
+        await pool.A.RefusedAsync("spm disk resize db 32M", "guest 'vm' is saved on 'hosta'");
+        await pool.A.DoAsync("virsh managedsave-remove vm; spm disk resize db 32M");
+        await pool.B.DoAsync("spm guest start vm; virsh destroy vm");
     }
 
     static async Task RestoreAsync(LibvirtPool pool)

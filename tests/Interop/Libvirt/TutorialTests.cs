@@ -13,6 +13,9 @@ public sealed class TutorialTests(ITestOutputHelper output)
         chmod +x /run/unsafe/virsh; PATH=/run/unsafe:$PATH
         """;
 
+    /// <summary>What the simulated machines lack: KVM, a network for guests, and a terminal.</summary>
+    const string BareMachine = "--virt-type qemu --nonetworks --graphics none --noautoconsole";
+
     [Fact]
     public Task The_tutorial_leads_to_a_restored_backup_and_a_restarted_guest() => FollowAsync("file");
 
@@ -29,6 +32,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
         }));
         await pool.A.DoAsync($"""
             cd {pool.Folder}; {(kind == "file" ? "mkdir" : "truncate -s 50G")} pool
+            mkdir -p /var/lib/libvirt/boot /var/lib/usbutils; touch /var/lib/usbutils/usb.ids
             qemu-img create -f qcow2 cloud.qcow2 8M; qemu-io cloud.qcow2 -c 'write -P 1 0 1M'
             """);
         foreach (var example in ManualSection.Examples("tutorial.md"))
@@ -44,6 +48,16 @@ public sealed class TutorialTests(ITestOutputHelper output)
         await pool.ActiveOnlyOnAsync(null);
         await pool.A.RefusedAsync("spm disk delete web --yes", "protected");
         await pool.A.DoAsync(IdleGuest.Verify("web", 1, 2, 4));
+    }
+
+    /// <summary>The firmware reboots at Ctrl-Alt-Del once it has started, which ends virt-install's first run.</summary>
+    static async Task RebootAsync(LibvirtHost host)
+    {
+        var first = await host.DoAsync("virsh domid web");
+        await host.UntilAsync("the guest has rebooted",
+            $"""[ "$(virsh domid web)" != {first} ] || (virsh send-key web KEY_LEFTCTRL KEY_LEFTALT KEY_DELETE; sleep 2; false)""");
+        await host.UntilAsync("the guest is back", "spm events --kind guest-restarted | grep 'after a reboot'");
+        await host.WatchesAsync();
     }
 
     /// <remarks>The machines have no package, systemd, terminal, SSH or device-mapper, and the guest has no operating system.</remarks>
@@ -78,12 +92,13 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await pool.B.KnowsTheSpmAsync();
                 break;
             case ["virt-install", ..]:
-                command = command.Replace("--memory 2048 --osinfo debian11 ", "").Replace("--cloud-init ", "")
-                    .Replace("virt-install --", $"{IdleGuest.Install} --");
-                await TypeAsync(!isLun ? $"{command},bus=virtio"
-                    : $"{command.Split("--disk")[0]} --disk none --print-xml | virsh define /dev/stdin; "
-                        + "spm guest attach web web; virsh start web");
+                await TypeAsync(!isLun ? $"{command} {BareMachine}"
+                    : $"{command.Split("--disk")[0]} --disk none {BareMachine}; spm guest attach web web");
                 await host.WatchesAsync();
+                break;
+            case ["spm", "guest", "register", ..]:
+                await TypeAsync(command);
+                await RebootAsync(host);
                 break;
             case ["spm", "backup", "create", ..]:
                 await TypeAsync($"{Write(1, 2)}; {command}; {Write(1, 3)}");
@@ -103,7 +118,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await TypeAsync($"{command} --yes {dead}");
                 break;
             case ["spm", "events", ..]:
-                await host.UntilAsync("the guest has restarted", $"{command} | grep 'was restarted'");
+                await host.UntilAsync("the guest has restarted", $"{command} | grep 'after a failure'");
                 await TypeAsync(command);
                 break;
             default:

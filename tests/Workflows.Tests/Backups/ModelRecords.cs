@@ -49,6 +49,10 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
 
     public Task<DefinitionReply> RereadAsync(string guest) => throw new NotSupportedException();
 
+    public Task<DiscardMemoryReply> DiscardMemoryAsync(string guest) => throw new NotSupportedException();
+
+    public Task<bool> MayHaveSavedGuestsAsync() => Task.FromResult(false);
+
     ModelGuest Find(string guest) => world.Guests.Find(one => one.Name == guest || $"{one.Uuid}" == guest)
         ?? throw Refusal.NotFound($"no guest '{guest}' is registered.").Because(GuestRequest.NotRegistered);
 }

@@ -25,7 +25,8 @@ const whyNoHost = () => ![...pool.hosts.values()].some((host) => host.load?.hasL
 
 export function actionsOfGuest(guest) {
   if (!may('operator') || isLocal()) return [];
-  const unknown = whyUnregistered(guest), isOff = guest.record?.state === 'stopped', isMarked = guest.record?.restart;
+  const unknown = whyUnregistered(guest), isMarked = guest.record?.restart;
+  const isOff = ['stopped', 'saved'].includes(guest.record?.state) && guest.record.wanted !== 'running';
   const stuck = whyBusy(guest) || whyBlocked(guest) || whyIncomplete(guest);
   const lost = guest.state === 'unknown' && 'Its host does not answer.';
   return [

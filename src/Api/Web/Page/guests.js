@@ -65,7 +65,7 @@ function stateOf({ record, live, task, lacksDisk }) {
   const problem = live && (!record || record.state === 'running') && standing(live);
   if (problem) return { state: problem.state, level: problem.level, more: problem.why };
   if (lacksDisk && record.state === 'stopped') return { state: 'stopped', level: 'care', more: 'a disk is missing' };
-  const state = record?.state ?? 'running', levels = { running: '', stopped: '', stopping: 'care', moving: 'care' };
+  const state = record?.state ?? 'running', levels = { running: '', stopped: '', saved: '', stopping: 'care', moving: 'care' };
   return { state, level: levels[state] ?? 'bad', more: record?.reason ?? progressOf(task) };
 }
 

@@ -47,6 +47,14 @@ static class WriteStamp
         };
     }
 
+    /// <returns>The id of the host that has last made this volume writable; null if the stamp is not that of such an activation.</returns>
+    public static async Task<int?> LastWriterAsync(PoolDomain domain, DomainView view, VolumeInfo volume)
+    {
+        var stamp = await ReadSectorAsync(domain.Leases, OffsetOf(volume.Tags.Slot!.Value));
+        return Encoding.ASCII.GetString(stamp).Split('\n')[0].Split(' ') is ["SPM_WRITER", var host, _, _, var state, _]
+            && state.Contains($":{LvOf(view, volume)}:", StringComparison.Ordinal) && int.TryParse(host, out var id) ? id : null;
+    }
+
     /// <summary>R10: the freed extents may hold writes that a QEMU has not yet entered in its tables, so it must not return.</summary>
     public static async Task NoteReductionAsync(ILeaseArea leases, int slot) =>
         await leases.WriteAsync(CopyOffsetOf(slot), await ReadSectorAsync(leases, OffsetOf(slot)));

@@ -96,4 +96,7 @@ sealed class VolumeGroupLayers(PoolDomain domain, VolumeActivator activator, Cha
         return volume.Slot!.Format == VolumeFormat.Cow && await Qcow2Map.IsBlankAsync(new VolumeImage(domain.Devices.Table(group, lv)))
             ? null : $"{volume.Slot.Generation}/{await WriteStamp.ReadAsync(domain, volume.Tags.Slot!.Value)}";
     }
+
+    public async Task<int?> LastWriterAsync(VolumeInfo volume) =>
+        await WriteStamp.LastWriterAsync(domain, await LunReader.ViewAsync(domain, volume.Name), volume);
 }
