@@ -265,6 +265,7 @@ static class BackupVerbs
             var format = parsed.GetResult(become) is { Implicit: false } ? parsed.GetValue(become) : null;
             var volume = await new DiskRestore(context, newest.Manifest, source, parsed.GetValue(alias), format)
             {
+                Selected = parsed.GetValue(disk)?.Trim(),
                 UpdatesLibvirt = DomainRoute.Current is not null || target?.Url is { } node && ThisHost.IsHere(node),
             }.RunAsync(target, parsed.GetValue(inPlace));
             VolumeOutput.PrintResult("restored", volume, parsed.GetValue(json));

@@ -11,7 +11,7 @@ static class GuestRestoreVerb
     public static Command Create()
     {
         var directory = new Argument<string>("directory") { Description = "as given to 'spm volume backup --to'" };
-        var guest = new Argument<string>("guest") { Description = "the guest's name or UUID in the backup" };
+        var guest = new Argument<string>("guest") { Description = "the guest's name or UUID" };
         var checkpoint = new Option<string>("--checkpoint") { Description = "checkpoint to restore; the newest by default" };
         var name = new Option<string>("--name") { Description = "restore a copy with this name, a new UUID and new MAC addresses" };
         var inPlace = new Option<bool>("--in-place")

@@ -65,6 +65,9 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
     /// <summary>Whether the volume belongs to the disk that was backed up. Without both ids, the image has to do.</summary>
     public bool IsOf(VolumeReply volume) => Disk is not null && volume.Disk is not null ? volume.Disk == Disk : volume.Image == Image;
 
+    /// <summary>False for a backup of a snapshot, and for one without a disk id, which may be of a branch.</summary>
+    public bool IsCertainlyOf(VolumeReply volume) => Snapshot != true && Disk is not null && volume.Disk == Disk;
+
     public static string PathOf(string image) => Path.ChangeExtension(image, ".json");
 
     public static async Task<string> HashAsync(string path, CancellationToken stop)

@@ -87,11 +87,12 @@ static class BackupSet
             catalog.RefuseDeniedFolders();
         }
         var ofDisk = catalog.Named(disk).Union(await origins.NamedInOtherPoolAsync(catalog, disk)).ToList();
-        var found = ofDisk.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
-        if (found is [] && checkpoint is not null)
+        var found = AtCheckpoint(ofDisk, checkpoint, catalog);
+        if (found is [] && disk is not null && namesakes is not null)
         {
-            var folder = catalog.FolderNameOf(checkpoint);
-            found = ofDisk.FindAll(one => Path.GetFileName(one.Folder) == folder);
+            // The disk may have been renamed since.
+            ofDisk = await namesakes.OfDisksNamedAsync(disk, catalog);
+            found = AtCheckpoint(ofDisk, checkpoint, catalog);
         }
         var name = disk ?? SharedAliasOf(found);
         var isReused = found.Where(one => one.Manifest.Alias == name).DistinctBy(one => one.Disk.Branch ?? one.Disk.Image).Count() > 1;
@@ -135,6 +136,17 @@ static class BackupSet
                 + advice);
         }
         return catalog.ChainOf(wanted).ConvertAll(link => link.File);
+    }
+
+    static List<StoredBackup> AtCheckpoint(List<StoredBackup> backups, string? checkpoint, BackupCatalog catalog)
+    {
+        var found = backups.FindAll(one => checkpoint is null || one.Manifest.Checkpoint == checkpoint);
+        if (found is [] && checkpoint is not null)
+        {
+            var folder = catalog.FolderNameOf(checkpoint);
+            found = backups.FindAll(one => Path.GetFileName(one.Folder) == folder);
+        }
+        return found;
     }
 
     static string? SharedAliasOf(List<StoredBackup> backups) =>

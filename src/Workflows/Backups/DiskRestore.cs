@@ -13,6 +13,9 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     /// <summary>Whether this host's libvirt definitions follow a disk that returns in another of its domains.</summary>
     public bool UpdatesLibvirt { get; init; }
 
+    /// <summary>From <c>--disk</c>: the name or id by which the user has selected the backup.</summary>
+    public string? Selected { get; init; }
+
     /// <summary>Chooses the UUID of a new volume.</summary>
     public Func<string> NewUuid { get; init; } = () => $"{Guid.NewGuid()}";
 
@@ -22,7 +25,14 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         var others = await RestoreTarget.OthersAsync(context, chosen);
         var silent = others.FirstOrDefault(other => other.Value is null)?.Domain.Name;
         var responding = others.Select(other => other.Value).OfType<RestoreTarget>().ToList();
-        var plan = RestorePlan.For(backup, alias, inPlace, chosen, responding, silent);
+        var replaced = inPlace ? alias ?? RenamedOriginal(chosen is null ? responding : [chosen]) : alias;
+        var plan = RestorePlan.For(backup, replaced, inPlace, chosen, responding, silent);
+        if (plan is RestorePlan.Replace { Disk: var disk } && alias is null && Selected is not null && !IsSelected(disk))
+        {
+            var name = disk.Alias ?? disk.Volume;
+            throw Refusal.Conflict($"the backup of '{Selected}' belongs to the disk that is now named '{name}'. Nothing was changed. "
+                + $"To replace that disk, add --name {Shell.Word(name)}. For a new disk, omit --in-place.");
+        }
         var target = (plan as RestorePlan.Replace)?.Home ?? chosen ?? await PlaceAsync(others);
         if (plan is RestorePlan.Recreate && chosen is null)
         {
@@ -60,6 +70,14 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
         context.Note($"creating a new disk, because {((RestorePlan.NewDisk)plan).Obstacle}{advice}");
         return await ImportAsync(target, NewVolume(alias) with { Unique = alias is not null });
     }
+
+    bool IsSelected(VolumeReply disk) =>
+        Selected is not null && (disk.Alias == Selected || BackupCatalog.IsImage(Selected, disk.DiskId)
+            || BackupCatalog.IsImage(Selected, disk.Image));
+
+    /// <returns>The volume of the backup's disk, if that has been renamed, and the user has given its present name or its id.</returns>
+    string? RenamedOriginal(IEnumerable<RestoreTarget> domains) => domains.SelectMany(domain => domain.Volumes)
+        .FirstOrDefault(one => VolumePart.IsTop(one) && backup.IsCertainlyOf(one) && one.Alias != backup.Alias && IsSelected(one))?.Volume;
 
     async Task<RestoreTarget> PlaceAsync(Answer<DomainNode, RestoreTarget>[] domains)
     {

@@ -150,16 +150,20 @@ static class GuestArchives
 
     /// <param name="guest">A name or UUID.</param>
     /// <param name="checkpoint">Null for the newest.</param>
+    /// <param name="holder">The guest that has that name now.</param>
     /// <exception cref="Refusal">There is none, or the one that may be the newest is damaged.</exception>
     public static async Task<(StoredArchive Stored, GuestArchive Archive)> FindAsync(
-        BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins, Namesakes? namesakes = null)
+        BackupCatalog catalog, string guest, string? checkpoint, BackupOrigins origins, Namesakes? namesakes = null, Guid? holder = null)
     {
-        var own = FilesOf(catalog, guest);
+        var (named, renamed) = (FilesOf(catalog, guest), FilesOfRenamed(catalog, guest, holder));
         var folder = checkpoint is null ? null : catalog.FolderNameOf(checkpoint);
-        var found = own.Where(file => folder is null || CheckpointOf(file) == folder).Select(file => Open(catalog, file)).ToList();
+        bool IsSelected(string file) => folder is null || CheckpointOf(file) == folder;
+
+        var own = renamed.Exists(IsSelected) ? renamed : named;
+        var found = own.Where(IsSelected).Select(file => Open(catalog, file)).ToList();
         if (found is [])
         {
-            throw NotFound(catalog, guest, checkpoint, own);
+            throw NotFound(catalog, guest, checkpoint, [.. named, .. renamed]);
         }
         var ordered = NewestFirst(found.Select(one => one.Stored), catalog).ToList();
         if (namesakes is not null && ordered.DistinctBy(one => one.Uuid).Count() > 1)
@@ -197,6 +201,17 @@ static class GuestArchives
 
         return catalog.ArchiveFiles.FindAll(file =>
             IsNamed(file, guest) || (catalog.IndexOf(file) is { } archive ? archive.Uuid == uuid : MayBeOwn(file)));
+    }
+
+    /// <summary>All archives of the guest that has a name now, if it was also backed up under another name.</summary>
+    static List<string> FilesOfRenamed(BackupCatalog catalog, string name, Guid? holder)
+    {
+        if (holder is null || !In(catalog).Exists(archive => archive.Uuid == holder && archive.Name != name))
+        {
+            return [];
+        }
+        var damaged = catalog.ArchiveFiles.Where(file => IsNamed(file, name) && catalog.IndexOf(file) is null);
+        return [.. FilesOf(catalog, $"{holder}").Union(damaged)];
     }
 
     static bool IsNamed(string file, string guest)

@@ -26,6 +26,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
             context.Warn($"the pool has neither guest '{name}' nor its disks, so it is restored as without --in-place");
             return await new GuestRestore(context, source, copyName: null).RunAsync(url);
         }
+        RequireNamed(guest);
         if (guest.Name != name)
         {
             context.Note($"guest '{guest.Name}' was named '{name}' in that backup, and keeps its present name");
@@ -61,6 +62,20 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         return guest with { Kept = [.. kept.Concat(guest.Kept ?? []).Distinct()] };
     }
 
+    /// <summary>A name in a backup may be free by now, or belong to another guest.</summary>
+    void RequireNamed(DefinitionReply guest)
+    {
+        var typed = source.Asked.Guest;
+        if (guest.Name == typed || Guid.TryParse(typed, out var id) && id == guest.Uuid)
+        {
+            return;
+        }
+        throw Refusal.Conflict($"the backup of '{typed}' belongs to the guest that is now named '{guest.Name}'. Nothing was changed. "
+            + $"To roll '{guest.Name}' back, run {source.CommandFor(guest.Name, "--in-place")}. {CopyAdvice}");
+    }
+
+    string CopyAdvice => $"To restore a copy, run {source.CommandFor(uuid, "--name NAME")}.";
+
     /// <exception cref="Refusal">The guest may still exist without a record here, or another guest has its name.</exception>
     async Task RequireLostAsync(NodeClient node, string? silent)
     {
@@ -69,16 +84,16 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
         {
             throw Refusal.NotFound($"{absence}, but domain '{silent}' does not respond. If it is lost, detach it or omit --in-place.");
         }
-        if (await node.Steps.FindAsync(name) is not null)
-        {
-            throw Refusal.NotFound($"{absence}, and another guest has that name. Restore a copy with --name.");
-        }
         var tops = domains.SelectMany(domain => domain.Volumes).Where(VolumePart.IsTop).ToList();
         var writable = PortableXml.WritableReferences(archive.Definition);
         if (writable.Any(disk => tops.Exists(top => disk.HasIdentity(top.Image, top.Disk))))
         {
-            throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Name(name)}' first; otherwise omit "
-                + "--in-place.");
+            throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Name(uuid)}' first; otherwise omit "
+                + $"--in-place. {CopyAdvice}");
+        }
+        if (await node.Steps.FindAsync(name) is not null)
+        {
+            throw Refusal.NotFound($"{absence}, and another guest has that name. {CopyAdvice}");
         }
     }
 

@@ -13,14 +13,21 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
 {
     public GuestArchive Archive => archive;
 
+    /// <summary>The arguments by which the user has selected this backup.</summary>
+    public required (string Place, string Guest, string? Checkpoint) Asked { get; init; }
+
     /// <param name="place">A backup directory, or the folder of one of its checkpoints.</param>
     /// <param name="url">The node of a domain that the user has named.</param>
     /// <inheritdoc cref="GuestArchives.FindAsync"/>
     public static async Task<GuestSource> FindAsync(WorkflowContext context, string place, string guest, string? checkpoint, string? url)
     {
+        async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
+
+        var asked = (place, guest, checkpoint);
+        var namesakes = new Namesakes(context, ReadChosenAsync);
+        var holder = await namesakes.GuestNamedAsync(guest);
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(place == "" ? "." : place));
-        var isCheckpoint = Guid.TryParse(guest, out _) && Directory.Exists(path)
-            ? BackupManifest.FilesIn(path, $"*{GuestArchives.Suffix}").Any() : File.Exists(GuestArchives.PathOf(path, guest));
+        var isCheckpoint = IsCheckpointOf(path, guest, holder);
         var namedFolder = isCheckpoint ? path : null;
         if (isCheckpoint && Path.GetDirectoryName(path) is { } parent)
         {
@@ -33,10 +40,16 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             catalog.RefuseDeniedFolders();
             catalog.BrokenLinks.ForEach(link => context.Warn(link.Description));
         }
-        async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
-
         var (stored, archive) = await GuestArchives.FindAsync(
-            catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync), new Namesakes(context, ReadChosenAsync));
+            catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync), namesakes, holder);
+        if (stored.Uuid == holder && stored.Name != guest)
+        {
+            var rivals = GuestArchives.In(catalog).Where(one => one.Name == guest && one.Uuid != holder).Select(one => one.Uuid);
+            foreach (var rival in rivals.Distinct())
+            {
+                context.Note($"using the backups of {holder}, which is named '{guest}' now, and not of {rival}, which had that name");
+            }
+        }
         if (checkpoint is null && stored.BackupsIn(catalog).MaxBy(one => one.Manifest.Taken) is { } newest)
         {
             catalog.RefuseHiddenSuccessors(newest.Manifest);
@@ -52,7 +65,14 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(
             stored, archive.Definition, catalog, readsData: true, context.Stop);
         losses.ForEach(context.Warn);
-        return new GuestSource(context, catalog, usable, archive with { Disks = usable.Disks });
+        return new GuestSource(context, catalog, usable, archive with { Disks = usable.Disks }) { Asked = asked };
+    }
+
+    /// <summary>The user's command, for another guest and with other options.</summary>
+    public string CommandFor(string guest, string options)
+    {
+        var checkpoint = Asked.Checkpoint is null ? "" : $"--checkpoint {Shell.Word(Asked.Checkpoint)} ";
+        return $"'spm guest restore {Shell.Names(Asked.Place, guest, checkpoint + options)}'";
     }
 
     /// <summary>Twelve hexadecimal digits, which fit the end of a UUID.</summary>
@@ -149,6 +169,22 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         {
             context.Warn($"the guest is not defined in this host's libvirt yet: {failed.Message}");
         }
+    }
+
+    /// <summary>Whether the folder itself has the guest's archive, under any of its names.</summary>
+    static bool IsCheckpointOf(string folder, string guest, Guid? holder)
+    {
+        if (File.Exists(GuestArchives.PathOf(folder, guest)))
+        {
+            return true;
+        }
+        var isUuid = Guid.TryParse(guest, out _);
+        if (!Directory.Exists(folder) || !isUuid && holder is null)
+        {
+            return false;
+        }
+        return BackupManifest.FilesIn(folder, $"*{GuestArchives.Suffix}")
+            .Any(file => isUuid || GuestArchives.ReadIndex(folder, file)?.Uuid == holder);
     }
 
     void WarnOfAge(DomainDisk restored)

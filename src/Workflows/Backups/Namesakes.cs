@@ -7,6 +7,37 @@ namespace OvirtSpm.Workflows.Backups;
 /// <param name="readChosen">Returns the domain that the user has named, or null.</param>
 sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readChosen)
 {
+    Survey? survey;
+
+    /// <summary>The guest that has a name now. A registered one comes before one that only this host's libvirt defines.</summary>
+    /// <returns>Null if there is none, there are several, or the pool cannot tell.</returns>
+    public async Task<Guid?> GuestNamedAsync(string name)
+    {
+        try
+        {
+            var domains = (await SurveyAsync()).Domains.FindAll(domain => !domain.IsLocal);
+            var named = await RegisteredAsAsync(name, domains);
+            if (named.Count == 0)
+            {
+                named = await GuestsNamedAsync(name, domains);
+            }
+            return named.Count == 1 ? named.Single() : null;
+        }
+        catch (Refusal)
+        {
+            // The names in the backups still count, and a restore in place checks its target by itself.
+            return null;
+        }
+    }
+
+    /// <summary>The backups of the disks that have a name now, whatever their names were then.</summary>
+    public async Task<List<StoredBackup>> OfDisksNamedAsync(string name, BackupCatalog catalog)
+    {
+        var volumes = (await SurveyAsync()).Domains.SelectMany(domain => domain.Volumes);
+        var tops = volumes.Where(one => VolumePart.IsTop(one) && one.Alias == name).ToList();
+        return [.. catalog.All.Where(one => tops.Exists(one.Manifest.IsCertainlyOf))];
+    }
+
     /// <param name="backups">Each disk's newest first.</param>
     /// <returns>The backups of one disk, or all of them if the user has to choose.</returns>
     public async Task<List<StoredBackup>> NarrowAsync(string name, List<StoredBackup> backups)
@@ -78,9 +109,13 @@ sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readC
 
     async Task<Survey> SurveyAsync()
     {
-        var chosen = await readChosen();
-        var others = (await RestoreTarget.OthersAsync(context, chosen)).Select(other => other.Value).ToList();
-        return new Survey(chosen, [.. others.Prepend(chosen).OfType<RestoreTarget>()], others.Contains(null));
+        if (survey is null)
+        {
+            var chosen = await readChosen();
+            var others = (await RestoreTarget.OthersAsync(context, chosen)).Select(other => other.Value).ToList();
+            survey = new Survey(chosen, [.. others.Prepend(chosen).OfType<RestoreTarget>()], others.Contains(null));
+        }
+        return survey;
     }
 
     string? Choose(string kind, string name, List<Candidate> candidates, Survey pool)
@@ -108,13 +143,23 @@ sealed class Namesakes(WorkflowContext context, Func<Task<RestoreTarget?>> readC
         return only.Id;
     }
 
-    async Task<HashSet<Guid>> GuestsNamedAsync(string name, List<RestoreTarget> domains)
+    async Task<HashSet<Guid>> RegisteredAsAsync(string name, List<RestoreTarget> domains)
     {
         HashSet<Guid> named = [];
         foreach (var domain in domains)
         {
             await using var node = context.Connect(domain.Url!);
             named.UnionWith((await node.DefinitionsAsync()).Where(guest => guest.Name == name).Select(guest => guest.Uuid));
+        }
+        return named;
+    }
+
+    async Task<HashSet<Guid>> GuestsNamedAsync(string name, List<RestoreTarget> domains)
+    {
+        var named = await RegisteredAsAsync(name, domains);
+        foreach (var domain in domains)
+        {
+            await using var node = context.Connect(domain.Url!);
             var users = await GuestLookup.ReadAsync(context, node, DiskSummary.Of(domain.Volumes));
             named.UnionWith(users.Where(guest => guest.Name == name).Select(guest => guest.Uuid));
         }

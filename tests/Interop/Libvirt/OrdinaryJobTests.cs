@@ -59,7 +59,8 @@ public sealed partial class OrdinaryJobTests
         Assert.Contains("on 'hostb', the guest cannot be started", renamed);
         Assert.Contains("cannot be started on this host", await pool.B.DoAsync("spm status 2>&1"));
         await pool.B.DoAsync($"{AdviceIn(renamed, "virsh undefine")}; spm guest start shop; virsh destroy shop");
-        Assert.Contains("keeps its present name", await pool.A.DoAsync($"spm guest restore {pool.Folder}/backup vm --in-place 2>&1"));
+        await pool.A.RefusedAsync($"spm guest restore {pool.Folder}/backup vm --in-place", "backup shop --in-place");
+        Assert.Contains("keeps its present name", await pool.A.DoAsync($"spm guest restore {pool.Folder}/backup shop --in-place 2>&1"));
 
         var retired = await pool.A.DoAsync("spm guest unregister shop 2>&1; virsh undefine shop --nvram; spm disk delete db --yes");
         await pool.B.DoAsync(AdviceIn(retired, "virsh undefine"));

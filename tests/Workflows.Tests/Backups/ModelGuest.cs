@@ -7,7 +7,7 @@ namespace OvirtSpm.Workflows.Tests.Backups;
 /// <summary>A registered guest. Each of its writes puts the next number on all its disks and into its UEFI variables.</summary>
 sealed class ModelGuest(string name, Guid uuid)
 {
-    public string Name => name;
+    public string Name { get; set; } = name;
 
     public Guid Uuid => uuid;
 
@@ -64,7 +64,7 @@ sealed class ModelGuest(string name, Guid uuid)
     public DefinitionReply Describe()
     {
         var state = IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped;
-        return new(name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, TestNode.Name, "1", [.. Disks.Values])
+        return new(Name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, TestNode.Name, "1", [.. Disks.Values])
         {
             Unfinished = Unfinished,
         };
@@ -79,7 +79,7 @@ sealed class ModelGuest(string name, Guid uuid)
             return $"<disk type='file' device='disk'><source image='{imageOf(disk.Value)}'{branch}/><target dev='{disk.Key}'/></disk>";
         });
         var devices = $"<devices>{string.Concat(disks)}{OtherDevices}</devices>";
-        var xml = $"<domain><name>{name}</name><uuid>{uuid}</uuid><os firmware='efi'/>{devices}</domain>";
+        var xml = $"<domain><name>{Name}</name><uuid>{uuid}</uuid><os firmware='efi'/>{devices}</domain>";
         return new(DomainXml.Parse(xml), new FirmwareState([new("nvram", BitConverter.GetBytes(Firmware))]));
     }
 }
