@@ -56,6 +56,9 @@ sealed class TestNode : INodeService
 
     public string HostName { get; set; } = Name;
 
+    /// <summary>The kind of storage that the node's status reports.</summary>
+    public string Kind { get; set; } = "block";
+
     /// <summary>Makes this node follow another one, for the requests that only the SPM serves.</summary>
     public string? SpmUrl { get; set; }
 
@@ -181,7 +184,7 @@ sealed class TestNode : INodeService
     public StatusReply Status() => new(
         $"{domain}", 1, HostName, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0,
         [.. Active], [],
-        new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: "block");
+        new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: Kind);
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(
         [new(1, Name, "live", 1, Url, "spm", 0, "none", null, 0, Maintenance: false, "node"), .. OtherHosts]);

@@ -51,12 +51,15 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
     });
 
     /// <param name="since">An earlier snapshot of the disk, for an incremental download; null for a full one.</param>
-    public Task DownloadAsync(StoredVolume volume, StoredVolume? since, Download download, CancellationToken stop) => ReadAsync(volume, since, async (layer, _) =>
+    public async Task DownloadAsync(StoredVolume volume, StoredVolume? since, Download download, CancellationToken stop)
     {
-        await using var disk = new KnownDisk(await Imager.Transfer.OpenAsync([layer], stop), layer.Runs!);
+        await using var snapshot = await SnapshotAsync(volume);
+        using var open = disks.Open(volume.Name, snapshot.Path, readOnly: true, volume.Notes.SizeBytes);
+        // H13: a guest may be paused until the download is open, so the snapshot is mapped only afterwards.
+        var whole = open.Layer with { Runs = [new DiskRun(0, open.Layer.SizeBytes, Zero: false)] };
+        await using var disk = new KnownDisk(await Imager.Transfer.OpenAsync([whole], stop), () => MapAsync(snapshot, since));
         await download.RunAsync(disk, disk.SizeBytes, () => true, stop);
-        return true;
-    });
+    }
 
     public Task<MeasureReply> MeasureAsync(StoredVolume volume, CancellationToken stop) => ReadAsync(volume, null, async (layer, _) =>
         SizeRequirement.Of(volume.Notes.SizeBytes, await Imager.Content.MeasureAsync([layer], VolumeFormat.Cow, stop), GrowthPolicy.Default,
@@ -64,11 +67,18 @@ sealed class LocalContents(ILocalStore store, LocalPorts ports)
 
     async Task<T> ReadAsync<T>(StoredVolume volume, StoredVolume? since, Func<ImageLayer, IDataDevice, Task<T>> act)
     {
-        await using var snapshot = await store.SnapshotAsync(
-            volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
+        await using var snapshot = await SnapshotAsync(volume);
         using var open = disks.Open(volume.Name, snapshot.Path, readOnly: true, volume.Notes.SizeBytes);
-        // Map the snapshot, because the volume itself may be written meanwhile.
+        return await act(open.Layer with { Runs = await MapAsync(snapshot, since) }, open.Data);
+    }
+
+    Task<IVolumeDraft> SnapshotAsync(StoredVolume volume) =>
+        store.SnapshotAsync(volume, volume.Notes with { Uuid = RandomIdentity.Guid(ports.Choice), IsTemplate = false, Resets = false });
+
+    /// <summary>Maps the snapshot, because the volume itself may be written meanwhile.</summary>
+    static async Task<IReadOnlyList<DiskRun>> MapAsync(IVolumeDraft snapshot, StoredVolume? since)
+    {
         var runs = await snapshot.RunsAsync(since);
-        return await act(open.Layer with { Runs = [.. runs.Select(run => new DiskRun(run.Start, run.Length, run.Kind == RunKind.Zero, run.Kind == RunKind.Same))] }, open.Data);
+        return [.. runs.Select(run => new DiskRun(run.Start, run.Length, run.Kind == RunKind.Zero, run.Kind == RunKind.Same))];
     }
 }

@@ -1,8 +1,10 @@
 namespace OvirtSpm.VolumeOps.Images;
 
-/// <summary>Wraps a disk with a map of data and zero runs that its storage has supplied.</summary>
-sealed class KnownDisk(IRawDisk disk, IReadOnlyList<DiskRun> runs) : IRawDisk
+/// <summary>Wraps a disk with a map of data and zero runs that its storage supplies on the first request.</summary>
+sealed class KnownDisk(IRawDisk disk, Func<Task<IReadOnlyList<DiskRun>>> map) : IRawDisk
 {
+    readonly Lazy<Task<IReadOnlyList<DiskRun>>> runs = new(map);
+
     public long SizeBytes => disk.SizeBytes;
 
     public Task ReadAsync(long offsetBytes, Memory<byte> buffer, CancellationToken stop) => disk.ReadAsync(offsetBytes, buffer, stop);
@@ -15,7 +17,7 @@ sealed class KnownDisk(IRawDisk disk, IReadOnlyList<DiskRun> runs) : IRawDisk
 
     public Task FlushAsync(CancellationToken stop) => disk.FlushAsync(stop);
 
-    public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => Task.FromResult(runs);
+    public Task<IReadOnlyList<DiskRun>> RunsAsync(CancellationToken stop) => runs.Value;
 
     public ValueTask DisposeAsync() => disk.DisposeAsync();
 }

@@ -9,6 +9,8 @@ sealed record BackupDisk(DomainSurvey Domain, VolumeReply Top, string? WatchedAs
 
     public string Url => Domain.Node.Url;
 
+    public bool IsLocal => LocalDomain.Is(Domain.Status.Kind);
+
     public bool IsWrittenHere => Domain.IsWrittenHere(Top);
 
     /// <summary>Also true while the disk waits for its LUN. No other host saves it then, so its backup has to fail here.</summary>
@@ -20,6 +22,8 @@ sealed record BackupDisk(DomainSurvey Domain, VolumeReply Top, string? WatchedAs
         Guests.Where(guest => guest.Libvirt is not null || (guest.Host ?? Domain.Status.Name) == Domain.Status.Name);
 
     public bool HasGuest(string name) => WatchedAs == name || Guests.Any(guest => guest.Name == name || $"{guest.Uuid}" == name);
+
+    public bool SharesGuestWith(BackupDisk other) => GuestKeys().Intersect(other.GuestKeys()).Any();
 
     /// <summary>Equal for two disks of one guest.</summary>
     public IEnumerable<string> GuestKeys() =>

@@ -34,6 +34,23 @@ sealed record DomainSurvey(
         }
     }
 
+    /// <summary>Reads again which guests run.</summary>
+    public async Task<DomainSurvey> RefreshAsync(WorkflowContext context, string? on)
+    {
+        try
+        {
+            await using var node = context.Connect(Node.Url);
+            var status = await node.StatusAsync();
+            await node.OnAsync(on);
+            return this with { Status = status, Watched = await node.GuestsAsync() };
+        }
+        catch (Refusal)
+        {
+            // The backup of the domain's disks reports the cause.
+            return this;
+        }
+    }
+
     public bool IsWrittenHere(VolumeReply top) => Status.Active.Any(active => active.Volume == top.Volume && !active.ReadOnly);
 
     public BackupDisk Describe(VolumeReply top)

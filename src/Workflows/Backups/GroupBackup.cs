@@ -28,14 +28,10 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
     {
         // Verifying the chains can take hours, so it comes before any disk is held.
         await PlanAsync();
+        await RefreshAsync();
         List<BackupDisk> stopped = [];
-        var parts = disks.GroupBy(disk => (disk.Url, IsIndivisible ? null : disk.WatchedAs)).Select(part => part.ToList()).ToList();
-        var spread = parts.Where(part => part[0].WatchedAs is not null).GroupBy(part => part[0].WatchedAs).Where(same => same.Count() > 1);
-        foreach (var same in spread.Select(same => same.ToList()).ToList())
-        {
-            parts.RemoveAll(same.Contains);
-            await GuardAsync([.. same.SelectMany(part => part)], () => SaveTogetherAsync(same, progress));
-        }
+        var left = await SaveSpreadGuestsAsync(progress);
+        var parts = left.GroupBy(disk => (disk.Url, IsIndivisible ? null : disk.WatchedAs)).Select(part => part.ToList()).ToList();
         foreach (var part in parts)
         {
             await GuardAsync(part, () => RunningGuest.ChooseAsync(context, part[0].Url, WorkOf(part),
@@ -46,7 +42,6 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         {
             await GuardAsync(stopped, () => SaveStoppedAsync(stopped, progress));
         }
-        WarnOfInstants();
         if (Failures is [] && isComplete)
         {
             await GuardAsync(disks, WriteArchives);
@@ -78,6 +73,46 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         {
             Plans[disk.Top.Volume] = await BackupPlan.ForAsync(disk.Top, current, request.FullEvery, request.VerifiesChains, context.Stop);
         }
+    }
+
+    /// <summary>A guest may have started or stopped since the run began. For one in a single domain, its task finds that out.</summary>
+    async Task RefreshAsync()
+    {
+        var domains = disks.Select(disk => disk.Domain).DistinctBy(domain => domain.Node.Url).ToList();
+        if (domains.Count < 2)
+        {
+            return;
+        }
+        Dictionary<string, DomainSurvey> current = [];
+        foreach (var domain in domains)
+        {
+            current[domain.Node.Url] = await domain.RefreshAsync(context, request.On);
+        }
+        for (var at = 0; at < disks.Count; at++)
+        {
+            var now = current[disks[at].Url].Describe(disks[at].Top);
+            disks[at] = disks[at] with { Domain = now.Domain, WatchedAs = now.WatchedAs };
+        }
+    }
+
+    /// <summary>Saves each running guest that has disks in several domains.</summary>
+    /// <returns>The other disks.</returns>
+    async Task<List<BackupDisk>> SaveSpreadGuestsAsync(IProgress<double> progress)
+    {
+        List<BackupDisk> left = [.. disks];
+        foreach (var watched in disks.Where(disk => disk is { IsLocal: false, WatchedAs: not null }).GroupBy(disk => disk.WatchedAs))
+        {
+            var parts = watched.GroupBy(disk => disk.Url).Select(part => part.ToList()).ToList();
+            // A local disk has no checkpoints, so --since is refused for it later.
+            var local = left.FindAll(disk => disk.IsLocal && request.Work.Since is null && watched.Any(disk.SharesGuestWith));
+            if (parts.Count > 1 || local is not [])
+            {
+                List<BackupDisk> all = [.. watched, .. local];
+                left.RemoveAll(all.Contains);
+                await GuardAsync(all, () => SaveTogetherAsync(parts, local, progress));
+            }
+        }
+        return left;
     }
 
     GuestWork.Backup WorkOf(List<BackupDisk> part)
@@ -135,14 +170,22 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
 
     async Task<bool> SaveAloneAsync(List<BackupDisk> part, RunningGuest running, IProgress<double> progress)
     {
+        var isSpread = disks.Exists(other => other.Url != part[0].Url && part.Exists(other.SharesGuestWith));
+        if (isSpread && part[0].WatchedAs is null)
+        {
+            await running.CancelAsync();
+            throw Refusal.Unavailable($"guest '{GuestName}' has just started, so its disks would not show one instant. Repeat the backup.");
+        }
         ReportQuiescing(await SaveRunningAsync(part, running, await CaptureAsync(), leader: null, progress));
         return true;
     }
 
-    /// <param name="parts">The disks of one running guest, by domain.</param>
-    async Task SaveTogetherAsync(List<List<BackupDisk>> parts, IProgress<double> progress)
+    /// <param name="parts">The disks of one running guest, by shared domain.</param>
+    /// <param name="local">Its disks on local storage.</param>
+    async Task SaveTogetherAsync(List<List<BackupDisk>> parts, List<BackupDisk> local, IProgress<double> progress)
     {
-        await using var instant = new SharedInstant(context);
+        await using var snapshots = new LocalSnapshots(context, local);
+        await using var instant = new SharedInstant(context) { WhilePaused = snapshots.TakeAsync };
         var tasks = await instant.TakeAsync([.. parts.Select(part => (part[0].Url, request.On, (GuestWork)WorkOf(part)))]);
         var turn = 0;
         // Polling keeps the tasks that wait for their turn from reaching their idle timeout.
@@ -159,6 +202,11 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
                 });
             }
             ReportQuiescing(instant.Leader!);
+            if (local is not [])
+            {
+                var copy = new StoppedCopy(context, request, folder, Plans);
+                await GuardAsync(local, async () => Publish(await copy.StageHeldAsync(snapshots, taken, instant.Leader!, progress)));
+            }
         }
         finally
         {
@@ -244,23 +292,17 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
             IsIndivisible = IsIndivisible,
             WhenHeld = runningParts == 0 ? guests.CaptureAsync : null,
         };
-        var failed = await copy.StageAsync(stopped, progress);
+        Publish(await copy.StageAsync(stopped, progress));
+    }
+
+    /// <summary>Publishes the disks that were read without QEMU.</summary>
+    void Publish(List<(BackupDisk Disk, Refusal Cause)> failed)
+    {
         Failures.AddRange(failed.Select(one => ((IReadOnlyList<BackupDisk>)[one.Disk], (Exception)one.Cause)));
         Saved.AddRange(folder.Publish());
         if (!request.IsAutomatic && Saved is not [])
         {
             context.Note("this backup was taken without a guest's QEMU, so later backups cannot refer to it with --since.");
-        }
-    }
-
-    /// <summary>A domain on local storage has no tasks on running guests, so it cannot take part in their instant.</summary>
-    void WarnOfInstants()
-    {
-        var domains = Saved.Select(one => $"'{one.Disk.Domain.Node.Name}'").Distinct().ToList();
-        if (runningParts > 0 && domains.Count > 1 && Saved.DistinctBy(one => one.Manifest.Taken).Count() > 1)
-        {
-            context.Warn($"guest '{GuestName}' was running, and not all of its disks in the domains {string.Join(" and ", domains)} "
-                + "were watched, so they were saved at different times");
         }
     }
 }

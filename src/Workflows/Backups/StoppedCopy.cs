@@ -35,6 +35,18 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
         return failures;
     }
 
+    /// <summary>Stages the snapshots that a running guest's local disks got during its pause.</summary>
+    /// <inheritdoc cref="StageAsync"/>
+    public async Task<List<(BackupDisk Disk, Refusal Cause)>> StageHeldAsync(
+        LocalSnapshots snapshots, DateTimeOffset taken, GuestProgress guest, IProgress<double> progress)
+    {
+        foreach (var (disk, opening) in snapshots.All)
+        {
+            await GuardAsync(disk, async () => await CopyAsync(disk, await opening, taken, progress, guest));
+        }
+        return failures;
+    }
+
     async Task<bool> AttemptAsync(List<BackupDisk> disks, IProgress<double> progress)
     {
         folder.Discard();
@@ -42,7 +54,8 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
         Queue<(BackupDisk Disk, HeldDisk Held)> waiting = [];
         try
         {
-            foreach (var disk in disks)
+            // The download of a local disk keeps no guest from starting.
+            foreach (var disk in disks.OrderBy(disk => disk.IsLocal))
             {
                 await GuardAsync(disk, async () => waiting.Enqueue((disk, await HoldAsync(disk))));
             }
@@ -86,7 +99,7 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
         }
     }
 
-    async Task CopyAsync(BackupDisk disk, HeldDisk held, DateTimeOffset taken, IProgress<double> progress)
+    async Task CopyAsync(BackupDisk disk, HeldDisk held, DateTimeOffset taken, IProgress<double> progress, GuestProgress? guest = null)
     {
         var (content, volume, stop) = (held.Content, disk.Top, context.Stop);
         var plan = plans.GetValueOrDefault(volume.Volume);
@@ -104,7 +117,7 @@ sealed class StoppedCopy(WorkflowContext context, BackupRequest request, BackupF
             runs = await content.RunsAsync(stop);
         }
         var export = new BackupExport(volume.Volume, volume.Image, volume.Alias, content.SizeBytes, "", null, last?.Manifest.Id);
-        var state = new DiskState(disk, export, $"{Guid.NewGuid()}", taken, plan, last) { Version = held.Version };
+        var state = new DiskState(disk, export, $"{Guid.NewGuid()}", taken, plan, last) { Version = held.Version, Guest = guest };
         await folder.StageAsync(state, async file =>
         {
             using var former = last is null ? null : await LayeredDisk.OpenAsync(chain.Select(link => link.File), PlainFile.OpenImage);

@@ -74,6 +74,19 @@ sealed class RunningGuest(WorkflowContext context, NodeClient node, TaskReply ta
         return last;
     }
 
+    /// <summary>Cancels the task after a failure, and waits for its end.</summary>
+    public async Task CancelAsync()
+    {
+        try
+        {
+            await FollowAsync(null, new CancellationToken(canceled: true));
+        }
+        catch (Exception ended) when (ended is Refusal or WorkCancelledException)
+        {
+            // The first failure is the one to report. A task that cannot be reached gives up by itself.
+        }
+    }
+
     /// <returns>Null if the host watches no guest with that disk.</returns>
     static async Task<TaskReply?> TryBeginAsync(NodeClient node, GuestWork work)
     {

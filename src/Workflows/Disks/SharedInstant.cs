@@ -9,6 +9,9 @@ sealed class SharedInstant(WorkflowContext context) : IAsyncDisposable
     /// <summary>Whether the guest was frozen, and for how long it was paused.</summary>
     public GuestProgress? Leader { get; private set; }
 
+    /// <summary>Runs during the pause, for disks that have no task.</summary>
+    public Func<Task>? WhilePaused { get; init; }
+
     /// <param name="parts">Each domain's node, the guest's host unless it is that node's, and the work.</param>
     /// <returns>The tasks, in the order of the parts. Each has its instant, and goes on by itself.</returns>
     public async Task<IReadOnlyList<RunningGuest>> TakeAsync(IReadOnlyList<(string Url, string? On, GuestWork Work)> parts)
@@ -23,13 +26,14 @@ sealed class SharedInstant(WorkflowContext context) : IAsyncDisposable
                 await PrepareAsync(url, on, shared with { Instant = InstantRole.Follower });
             }
             await AdvanceAsync(tasks[0], 1);
-            await Task.WhenAll(tasks.Skip(1).Select(follower => AdvanceAsync(follower, 1)));
+            var others = WhilePaused?.Invoke() ?? Task.CompletedTask;
+            await Task.WhenAll([others, .. tasks.Skip(1).Select(follower => AdvanceAsync(follower, 1))]);
             Leader = await AdvanceAsync(tasks[0], 2);
             return tasks;
         }
         catch (Exception failed) when (failed is Refusal or OperationCanceledException)
         {
-            await Task.WhenAll(tasks.Select(CancelAsync));
+            await Task.WhenAll(tasks.Select(task => task.CancelAsync()));
             throw;
         }
     }
@@ -39,18 +43,6 @@ sealed class SharedInstant(WorkflowContext context) : IAsyncDisposable
         foreach (var node in nodes)
         {
             await node.DisposeAsync();
-        }
-    }
-
-    static async Task CancelAsync(RunningGuest task)
-    {
-        try
-        {
-            await task.FollowAsync(null, new CancellationToken(canceled: true));
-        }
-        catch (Exception ended) when (ended is Refusal or WorkCancelledException)
-        {
-            // The first failure is the one to report. A task that cannot be reached gives up by itself.
         }
     }
 

@@ -207,6 +207,8 @@ sealed class BackupWorld : IAsyncDisposable
         {
             return false;
         }
+        // A local domain neither watches the guest, nor keeps a download from a disk that is in use.
+        disks = disks.FindAll(disk => !LocalDomain.Is(disk.Node.Kind));
         var held = disks.TakeWhile(disk => disk.Node.Term.Maps.TryHold(disk.Top.Slot!.Value)).ToList();
         if (held.Count < disks.Count)
         {
@@ -225,7 +227,7 @@ sealed class BackupWorld : IAsyncDisposable
 
     static async Task StopAsync(ModelGuest guest, List<(TestNode Node, VolumeReply Top)> disks)
     {
-        foreach (var (node, top) in disks)
+        foreach (var (node, top) in disks.Where(disk => !LocalDomain.Is(disk.Node.Kind)))
         {
             await node.Term.Maps.SetAsync(top.Slot!.Value, ActivationMode.Inactive, 1);
             node.Term.Maps.Release(top.Slot.Value);

@@ -28,7 +28,7 @@ sealed class MemoryDisks : IImageTransfer
         Task.FromResult<IRawDisk>(new Disk(volumes[target.Volume] = new byte[DiskBytes], isReadable: true));
 
     public Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain, CancellationToken stop) =>
-        Task.FromResult<IRawDisk>(new Disk(BytesOf(chain[0].Volume), !Unreadable.Contains(chain[0].Volume)));
+        Task.FromResult<IRawDisk>(new Disk([.. BytesOf(chain[0].Volume)], !Unreadable.Contains(chain[0].Volume)));
 
     public Task<long> MeasureAsync(ImageSource source, VolumeFormat target, CancellationToken stop) => throw new NotSupportedException();
 
