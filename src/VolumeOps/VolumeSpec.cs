@@ -46,6 +46,9 @@ sealed record VolumeSpec(Guid Uuid, Guid Image, VolumeFormat Format, long Capaci
 
     public LiveMark? Mark => LiveMark.Of(Slot(Guid.Empty, DateTimeOffset.UnixEpoch));
 
+    /// <summary>False for a guest's record, and for the volumes of a marked operation, such as a snapshot or a revert.</summary>
+    public bool IsNewDisk => Amend is null && Guest is null;
+
     public SpaceUse UseFor(ImageOrigin origin) =>
         origin is ImageOrigin.Arrival || IsCompaction || Mark?.Kind is LiveKind.Spare or LiveKind.Arrival
             ? SpaceUse.Maintenance : SpaceUse.Creation;

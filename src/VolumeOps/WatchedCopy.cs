@@ -1,5 +1,3 @@
-using OvirtSpm.Formats.Domain;
-
 namespace OvirtSpm.VolumeOps;
 
 /// <summary>Cancels a copy whose size is not known in advance when it has used up the space that it may take.</summary>
@@ -7,11 +5,17 @@ sealed class WatchedCopy(Func<Task<PoolSpace>> readSpace, TimeProvider clock)
 {
     static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Cancels the filling of a new volume when it reaches the reserve.</summary>
-    public Task FillAboveReserveAsync(SpaceTags rules, Func<CancellationToken, Task> fill, CancellationToken stop) =>
-        rules is { ReservePercent: 0, ReserveMib: 0 } ? fill(stop) : RunAsync(now => now.FreeBytes >= now.ReserveBytes, fill, stop);
+    /// <summary>Whether the margin has to stay free. The reserve always has to.</summary>
+    public Func<Task<bool>> KeepsMargin { get; init; } = () => Task.FromResult(true);
 
-    public async Task RunAsync(Func<PoolSpace, bool> hasRoom, Func<CancellationToken, Task> copy, CancellationToken stop)
+    /// <summary>R46: fails the filling of a new volume that reaches the reserve or the margin, even between two polls.</summary>
+    public async Task FillAboveReserveAsync(Func<CancellationToken, Task> fill, CancellationToken stop)
+    {
+        await RunAsync(fill, stop);
+        await RequireRoomAsync();
+    }
+
+    public async Task RunAsync(Func<CancellationToken, Task> copy, CancellationToken stop)
     {
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var copying = copy(cancel.Token);
@@ -19,10 +23,7 @@ sealed class WatchedCopy(Func<Task<PoolSpace>> readSpace, TimeProvider clock)
         {
             while (await Task.WhenAny(copying, Task.Delay(PollInterval, clock, CancellationToken.None)) != copying)
             {
-                if (await readSpace() is var now && !hasRoom(now))
-                {
-                    throw Refusal.NoSpace($"the copy was stopped: {MaintenanceSpace.Describe(now)}");
-                }
+                await RequireRoomAsync();
             }
         }
         catch
@@ -33,5 +34,14 @@ sealed class WatchedCopy(Func<Task<PoolSpace>> readSpace, TimeProvider clock)
             throw;
         }
         await copying;
+    }
+
+    async Task RequireRoomAsync()
+    {
+        var now = await readSpace();
+        if (now.MaintenanceBytes < 0 && (now.ReserveBytes > 0 || await KeepsMargin()))
+        {
+            throw Refusal.NoSpace($"the copy was stopped: {MaintenanceSpace.Describe(now)}");
+        }
     }
 }

@@ -88,6 +88,44 @@ public sealed class FullShareTests : IDisposable
         await spm.StopAsync();
     }
 
+    [Fact]
+    public async Task R46_an_import_takes_the_margin_only_while_no_guest_runs()
+    {
+        using var share = await TestShare.CreateAsync(mounted);
+        var spm = await share.LeadAsync();
+        var disk = await spm.CreateAsync(alias: "disk");
+        await spm.CreateAsync(alias: "stopped");
+        var guest = new VolumeUser(Guid.Parse(disk.Volume), HostId: 2, VolumeUse.Write, Generation: 1, Owner: "other");
+        await spm.Uses.PutAsync(guest);
+        // The margin is 3 MiB, and the import would leave 2 MiB.
+        File.WriteAllBytes(Path.Combine(mounted, "fill"), new byte[(await spm.Domain.Share.SpaceAsync()).FreeBytes - (10 * MiB)]);
+        async Task ImportAsync()
+        {
+            var upload = new Upload(8 * MiB, TimeSpan.FromHours(1), TimeProvider.System);
+            var request = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 0, "raw", null);
+            var importing = spm.Pool.UploadVolumeAsync(request, upload, new Progress<double>(), default);
+            await await Task.WhenAny(upload.Opened, importing);
+            await Record.ExceptionAsync(async () =>
+            {
+                await upload.WriteAsync(0, Enumerable.Repeat((byte)7, 8 << 20).ToArray(), default);
+                upload.Finish();
+            });
+            await importing.WaitAsync(Hang.Limit);
+        }
+        var preallocated = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 8 * MiB, "raw", null, Preallocate: true);
+
+        Assert.Contains("--reserve 1M", (await Assert.ThrowsAsync<Refusal>(ImportAsync)).Message, StringComparison.Ordinal);
+        await spm.Term.WhenTidyAsync();
+        var refused = await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(preallocated));
+        Assert.Contains("--reserve 1M", refused.Message, StringComparison.Ordinal);
+
+        await spm.Uses.RemoveAsync(guest);
+        await ImportAsync();
+        await spm.Uses.PutAsync(guest);
+        await spm.AskAsync(new VolumeChange.CreateSnapshot("monday") { Volume = "stopped" });
+        await spm.StopAsync();
+    }
+
     [Theory, InlineData("tmpfs"), InlineData("ext4")]
     public async Task F4_deletions_and_takeovers_work_although_another_program_takes_every_free_block(string fileSystem)
     {

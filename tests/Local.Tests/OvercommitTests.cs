@@ -1,4 +1,5 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.Tests.Doubles;
 using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Local.Tests;
@@ -21,6 +22,26 @@ public sealed class OvercommitTests(BtrfsDisk disk)
 
         var refused = await Assert.ThrowsAsync<Refusal>(() => importing.WaitAsync(Hang.Limit));
         Assert.Contains("reserved for running guests", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task R46_an_import_and_a_preallocated_disk_leave_the_margin()
+    {
+        using var small = new BtrfsDisk("1G");
+        await using var pool = await small.OwnAsync();
+        // The margin is 51 MiB.
+        var bytes = ((await pool.Store.SpaceAsync()).FreeBytes >> 20 << 20) - (40 << 20);
+        var whole = new CreateVolumeRequest($"{Guid.NewGuid()}", null, bytes, "raw", null, Preallocate: true);
+        Assert.Contains("--reserve 1M", (await Assert.ThrowsAsync<Refusal>(() => pool.Pool.AskAsync(whole))).Message);
+        var upload = new Upload(64 << 20, TimeSpan.FromHours(1), TimeProvider.System);
+        var importing = pool.Pool.UploadVolumeAsync(
+            new($"{Guid.NewGuid()}", null, 0, "raw", null), upload, new Progress<double>(), default);
+        await await Task.WhenAny(upload.Opened, importing);
+
+        Tool.Run("fallocate", "-l", $"{bytes}", $"{small.Mount}/filler");
+
+        Assert.Contains("--reserve 1M", (await Assert.ThrowsAsync<Refusal>(() => importing.WaitAsync(Hang.Limit))).Message);
+        Assert.Equal("thin", (await pool.CreateAsync("thin")).Alias);
     }
 
     [Fact]

@@ -49,6 +49,9 @@ public readonly record struct PoolSpace(long SizeBytes, long FreeBytes, long Pro
     /// <summary>R46: what maintenance may still allocate; negative once guests have used part of their reserve.</summary>
     public long MaintenanceBytes => FreeBytes - Floor(SpaceUse.Maintenance, SizeBytes, Rules, ExtentBytes);
 
+    /// <summary>R46: the space that takes the place of the reserve if none is set; otherwise 0.</summary>
+    public long MarginBytes => ReserveBytes > 0 ? 0 : FreeBytes - MaintenanceBytes;
+
     /// <summary>What can be allocated before the warning level or the reserve is reached.</summary>
     public long SpareBytes =>
         Math.Max(0, Math.Min((long)((Int128)SizeBytes * Rules.WarnPercent / 100) - AllocatedBytes, FreeBytes - ReserveBytes));

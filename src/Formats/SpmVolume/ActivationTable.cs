@@ -55,6 +55,9 @@ public sealed class ActivationTable
     /// <summary>The slots that a readable map lists.</summary>
     public IEnumerable<int> ListedSlots => Busy.SelectMany(host => host.Active()).Select(entry => entry.Slot);
 
+    /// <summary>Whether a host has a volume active for writing, or may have.</summary>
+    public bool HasWriters => Unreadable.Any() || Busy.Any(host => host.Active().Any(entry => entry.Mode == ActivationMode.ReadWrite));
+
     /// <summary>Every host that uses the slot, or whose map is not readable there.</summary>
     /// <remarks>
     /// R10, R11: a volume's extents may be freed only if it has no users in maps that were read after its removal mark became durable.

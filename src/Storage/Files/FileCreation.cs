@@ -101,8 +101,9 @@ sealed class FileCreation(FileTerm term, FileWork work, IVolumeImager imager, IC
         }
         var (rules, what) = (term.SpaceRules, $"volume {wanted.Name} was not created");
         using var promised = work.Promise(SpacePromise.Of(wanted, work), $"{wanted.Called} was not created");
-        await rules.RefuseFullAsync(
-            preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop), what);
+        var bytes = preallocate ? wanted.MaximumBytes(FileSpaceRules.UnitBytes) : await MeasureAsync(origin, wanted.Format, stop);
+        await rules.RefuseFullAsync(bytes, what);
+        await work.RequireMarginAsync(wanted.IsNewDisk ? bytes : 0, what);
         var operation = await term.BeginAsync(OperationKind.Create, id, wanted.Uuid, toBytes: wanted.CapacityBytes);
         var (outcome, draft) = (OperationOutcome.Undone, term.Draft());
         try

@@ -26,10 +26,15 @@ sealed class FileFilling(FileWork work, IVolumeImager imager, bool isPreallocate
                 ? new ParentName(below.Name, below.Slot!.Format, wanted.HasSubclusters(work.Rules)) : null;
             await imager.CreateCowAsync(wanted.Name, target.Segments, wanted.CapacityBytes, work.MayWrite, parent);
         }
-        // A preallocated file has all of its space already.
-        await (isPreallocated
-            ? CopyAsync(target, path, origin, progress, stop)
-            : work.FillAboveReserveAsync(cancel => CopyAsync(target, path, origin, progress, cancel), stop));
+        // A preallocated file has all of its space already, and an empty image needs no more.
+        if (isPreallocated || origin is ImageOrigin.Nothing or ImageOrigin.On { Changes: null })
+        {
+            await CopyAsync(target, path, origin, progress, stop);
+        }
+        else
+        {
+            await work.FillAboveReserveAsync(cancel => CopyAsync(target, path, origin, progress, cancel), stop);
+        }
         // The contents must be durable before the rename that publishes them.
         await work.Space.FlushAsync(wanted.Name);
     }

@@ -210,11 +210,23 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
     public override async Task<PoolSpace> SpaceAsync() => FileSpaceRules.Of(await term.Share.SpaceAsync(), Rules, promisedBytes: 0);
 
     public override Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, CancellationToken stop) =>
-        new WatchedCopy(SpaceAsync, clock).RunAsync(now => now.MaintenanceBytes >= 0, copy, stop);
+        new WatchedCopy(SpaceAsync, clock).RunAsync(copy, stop);
 
     /// <inheritdoc cref="WatchedCopy.FillAboveReserveAsync"/>
     public Task FillAboveReserveAsync(Func<CancellationToken, Task> fill, CancellationToken stop) =>
-        new WatchedCopy(SpaceAsync, clock).FillAboveReserveAsync(Rules, fill, stop);
+        new WatchedCopy(SpaceAsync, clock) { KeepsMargin = HasWritersAsync }.FillAboveReserveAsync(fill, stop);
+
+    /// <summary>R46: refuses a new disk that would take the margin of running guests.</summary>
+    public async Task RequireMarginAsync(long bytes, string what)
+    {
+        if (bytes > MaintenanceSpace.ToleranceBytes && await SpaceAsync() is var now && bytes > now.MaintenanceBytes
+            && await HasWritersAsync())
+        {
+            MaintenanceSpace.Require(now, bytes, what);
+        }
+    }
+
+    async Task<bool> HasWritersAsync() => (await uses.AllAsync()).Any(user => user.Writes);
 
     async Task<long> LengthAsync(VolumeInfo volume) =>
         (await term.Share.StatAsync(term.Volumes.File(volume.Uuid)!.Path))?.SizeBytes ?? 0;

@@ -1,6 +1,7 @@
 namespace OvirtSpm.Storage.Local;
 
 /// <summary>Enforces the reserve and the over-commit limit in a local domain.</summary>
+/// <remarks>R46: the margin always stays free, because a guest can use a local disk without activating it.</remarks>
 sealed class LocalSpace(ILocalStore store)
 {
     const long UnitBytes = 1 << 20;
@@ -36,7 +37,12 @@ sealed class LocalSpace(ILocalStore store)
 
     /// <inheritdoc cref="WatchedCopy.FillAboveReserveAsync"/>
     public Task FillAboveReserveAsync(Func<CancellationToken, Task> fill, TimeProvider clock, CancellationToken stop) =>
-        new WatchedCopy(async () => Of(await store.SpaceAsync(), []), clock).FillAboveReserveAsync(store.Settings.Space, fill, stop);
+        Watch(clock).FillAboveReserveAsync(fill, stop);
+
+    public Task CopyAboveReserveAsync(Func<CancellationToken, Task> copy, TimeProvider clock, CancellationToken stop) =>
+        Watch(clock).RunAsync(copy, stop);
+
+    WatchedCopy Watch(TimeProvider clock) => new(async () => Of(await store.SpaceAsync(), []), clock);
 
     void RefuseFull(PoolSpace space, long writtenBytes, long promisedBytes, string what)
     {
@@ -48,6 +54,7 @@ sealed class LocalSpace(ILocalStore store)
                     + (space.ReserveBytes > 0 ? $", of which {SizeText.Format(space.ReserveBytes)} is reserved for running guests" : "")
                     + ". Delete volumes, or enlarge it.");
         }
+        MaintenanceSpace.Require(space, writtenBytes, what);
         SpacePromises.Check(space, space.PromisedBytes + promisedBytes, what);
     }
 

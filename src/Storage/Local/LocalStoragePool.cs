@@ -213,7 +213,7 @@ sealed class LocalStoragePool : IWorkingPool
             return await ChangeAsync(asked);
         }
         await RefuseUsedAsync(volume);
-        await store.UnlinkAsync(volume, progress, stop);
+        await space.CopyAboveReserveAsync(cancel => store.UnlinkAsync(volume, progress, cancel), ports.Clock, stop);
         return Describe(await RequireAsync(volume.Uuid));
     }
 

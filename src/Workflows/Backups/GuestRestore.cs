@@ -128,7 +128,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         {
             bytes += await source.MeasureAsync(disk, source.ManifestOf(disk)!.Format, target.Domain);
         }
-        RestoreSpace.Require(name, bytes, target.Domain);
+        RestoreSpace.Require(name, bytes, target);
     }
 
     async Task<VolumeReply> ImportAsync(RestoreTarget target, ArchivedDisk disk)

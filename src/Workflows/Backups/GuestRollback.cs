@@ -204,7 +204,7 @@ sealed class GuestRollback(WorkflowContext context, GuestSource source)
                 var format = plan is RestorePlan.Replace replace ? replace.Disk.Format : source.ManifestOf(disk)!.Format;
                 bytes += await source.MeasureAsync(disk, format, inDomain.Key.Domain);
             }
-            RestoreSpace.Require(name, bytes, inDomain.Key.Domain);
+            RestoreSpace.Require(name, bytes, inDomain.Key);
         }
     }
 

@@ -1,3 +1,5 @@
+using OvirtSpm.VolumeOps;
+
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>Checks that all disks of a guest fit into a domain, before the first one is restored.</summary>
@@ -28,14 +30,19 @@ static class RestoreSpace
     public static long RecordBytes(DomainReply domain) =>
         domain.Kind == "block" ? CowSizes.RoundUp(GuestLabel.SizeBytes, domain.ExtentSizeBytes) : 0;
 
-    /// <exception cref="Refusal">The domain has less space above its reserve.</exception>
-    public static void Require(string guest, long bytes, DomainReply domain)
+    /// <exception cref="Refusal">The domain has less space above its reserve, or above the margin of its running guests.</exception>
+    public static void Require(string guest, long bytes, RestoreTarget target)
     {
+        var domain = target.Domain;
         var roomBytes = Math.Max(0, domain.Space.FreeBytes - domain.Space.ReserveBytes);
         if (bytes > roomBytes)
         {
             throw Refusal.NoSpace($"guest '{guest}' was not restored: it needs at least {SizeText.Format(bytes)}, but domain "
                 + $"{domain.Domain} has {SizeText.Format(roomBytes)} free above its reserve. Delete volumes, or enlarge the domain.");
+        }
+        if (target.Volumes.SelectMany(ActiveHost.Of).Any(user => user.Use == ActiveHost.Write))
+        {
+            MaintenanceSpace.Require(MaintenanceSpace.Of(domain), bytes, $"guest '{guest}' was not restored in domain {domain.Domain}");
         }
     }
 }

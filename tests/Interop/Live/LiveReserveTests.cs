@@ -20,7 +20,7 @@ public sealed class LiveReserveTests
         await pool.RunAsync(new GuestWork.Snapshot("kept"));
         await pool.Guest.FillAsync();
         await pool.SpmAsync("volume extend db 248M");
-        await FillAsync(pool, leftMib: 200);
+        await NodeCluster.FillPoolAsync(pool.Host, leftBytes: 200 << 20);
         await pool.Host.Client.AskAsync(new SpaceRequest(ReserveMib: reserveMib));
 
         await pool.RefusedAsync("volume compact db", "200 MiB are free. Delete volumes or enlarge the pool");

@@ -110,7 +110,7 @@ public sealed class LiveSnapshotTests
         await pool.Guest.FillAsync();
 
         var merge = await pool.BeginSlowlyAsync(new GuestWork.Merge("s1", BytesPerSecond: 1 << 20));
-        var filler = await NodeCluster.CreateVolumeAsync(pool.Host, (await node.StatusAsync()).FreeBytes!.Value, "raw", noZero: true);
+        var filler = await NodeCluster.FillPoolAsync(pool.Host);
         await pool.SetJobSpeedAsync(0);
         merge = await pool.UntilAsync(merge, task => task.Guest!.Waits is not null);
         Assert.Contains("out of space", merge.Guest!.Waits);

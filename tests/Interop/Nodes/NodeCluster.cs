@@ -204,6 +204,15 @@ sealed class NodeCluster : IAsyncDisposable
         return volume;
     }
 
+    /// <summary>A thin volume that takes the free space as a guest's does, because a new disk would leave the margin.</summary>
+    public static async Task<Guid> FillPoolAsync(TestNode at, long leftBytes = 0)
+    {
+        var bytes = (await at.Client.AskAsync(new GetDomainRequest())).FreeBytes;
+        var volume = await CreateVolumeAsync(at, bytes);
+        await at.Client.AskAsync(new ExtendVolumeRequest(bytes - leftBytes, at.HostId, null, null) { Volume = $"{volume}" });
+        return volume;
+    }
+
     /// <summary>This QEMU waits for a restarting node as long as the tests do, so that a slow machine causes no I/O errors.</summary>
     public Task<DemoQemu> StartQemuAsync(string name, ActivateVolumeReply active)
     {

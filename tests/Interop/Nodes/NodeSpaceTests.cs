@@ -55,8 +55,7 @@ public sealed class NodeSpaceTests
         var volume = await NodeCluster.CreateVolumeAsync(node);
         var active = await node.Client.ActivateAsync($"{volume}", readOnly: false);
         // One extent is left: less than the chunk that would be good to have, and still given to the write that needs it.
-        var free = (await node.Client.StatusAsync()).FreeBytes!.Value;
-        var filler = await NodeCluster.CreateVolumeAsync(node, free - (128L << 20), "raw", noZero: true);
+        var filler = await NodeCluster.FillPoolAsync(node, leftBytes: 128L << 20);
         await using var qemu = await cluster.StartQemuAsync("guest", active);
         var disk = await qemu.OpenDiskAsync(TestContext.Current.CancellationToken);
         var guest = new GuestData(volume, disk);

@@ -17,13 +17,13 @@ public sealed class ProxmoxSpaceTests
 
         await host.Node.Client.AskAsync(new SpaceRequest(OvercommitPercent: 200, ReservePercent: 0, ReserveMib: 0));
         await host.RefusedAsync("over-commit.*raise the limit", "live_resize", disk, 1L << 40);
-        var free = (long)(await host.CallAsync("status"))["avail"]!;
-        await cluster.SpmAsync($"volume create --size {free >> 20}M --format raw --no-zero --flat --alias vm-100-filler.raw");
+        var filler = await NodeCluster.FillPoolAsync(host.Node);
+        Assert.Equal(0, (long)(await host.CallAsync("status"))["avail"]!);
         await host.RefusedAsync("free.*[Dd]elete", "vdisk_alloc", "san", 100, "qcow2", null, 1 << 20);
         await host.CallAsync("live_snapshot", disk, "first");
         await guest.BeginRoundAsync();
         await NodeCluster.WaitAsync("the guest is paused", async () => await host.RunStatusAsync() == "io-error");
-        await host.CallAsync("vdisk_free", "san:vm-100-filler.raw");
+        await host.Node.Client.AskAsync(new DeleteVolumeRequest($"{filler}"));
         await guest.FinishRoundAsync();
 
         await cluster.Spm.Node.KillAsync();

@@ -42,6 +42,24 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task R46_a_rollback_that_needs_the_margin_is_refused_before_it_blocks_the_guest_while_another_runs()
+    {
+        var other = await world.AddGuestAsync("other", 0);
+        await world.TryStartAsync(other);
+        var domain = await world.Nodes[0].AskAsync(new GetDomainRequest());
+        var full = domain with { Space = domain.Space with { FreeBytes = 2 * domain.ExtentSizeBytes } };
+        world.Nodes[0].Intercept = request => request is GetDomainRequest ? full : null;
+
+        var refused = await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("vm"));
+
+        Assert.Contains("reserved for running guests", refused.Message);
+        Assert.Null(guest.Rollback);
+        await world.StopAsync(other);
+        await world.RollBackAsync("vm");
+        await world.AssertReadsAsync("vm", 1, 1, 1);
+    }
+
+    [Fact]
     public async Task A_restored_guest_is_rolled_back_on_the_disks_that_have_the_names_now()
     {
         await world.BackUpAsync(world.Nightly("tue"));

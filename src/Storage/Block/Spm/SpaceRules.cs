@@ -27,6 +27,15 @@ sealed class SpaceRules(VolumeTable volumes)
             : null;
     }
 
+    /// <summary>R46: while guests run, an allocation in bulk leaves them the same margin as maintenance.</summary>
+    /// <returns>The use that applies in place of the given one.</returns>
+    public async Task<SpaceUse> InBulkAsync(SpaceUse use, ActivationMaps maps)
+    {
+        var group = volumes.Group;
+        var space = new PoolSpace(SizeBytes(group), FreeBytes: 0, PromisedBytes: 0, SpaceTags.Parse(group.Tags), group.ExtentSizeBytes);
+        return space.MarginBytes > 0 && (await maps.ReadAllAsync()).HasWriters ? SpaceUse.Maintenance : use;
+    }
+
     /// <summary>R46: how many extents maintenance may take in this commit.</summary>
     public static long MaintenanceExtents(VolumeGroupDraft draft) =>
         Math.Max(0, draft.FreeExtents - FloorExtents(draft, SpaceUse.Maintenance));

@@ -145,7 +145,8 @@ sealed class VolumeCreation(
         {
             await using var hold = await SlotHold.TryTakeAsync(maps, slot, generation)
                 ?? throw Refusal.Conflict($"slot {slot} is still in use on this node by a deleted volume; try again in a moment.");
-            var group = await CommitLvAsync(wanted, wanted.UseFor(origin), slot, await BytesAsync(wanted, origin, filling.Stop), operation);
+            var bytes = await BytesAsync(wanted, origin, filling.Stop);
+            var group = await CommitLvAsync(wanted, await UseAsync(wanted, wanted.UseFor(origin)), slot, bytes, operation);
             var segments = VolumeExtension.Segments(group, group.Find(wanted.Name)!);
             await FillAsync(wanted, origin, segments, filling);
             filling.Stop.ThrowIfCancellationRequested();
@@ -206,7 +207,8 @@ sealed class VolumeCreation(
         // The volume grows as it is filled. Fail before a long copy if the contents are known not to fit.
         if (await MeasureAsync(origin, stop) is { } content)
         {
-            RefuseWithoutSpace(wanted, CowSizes.RoundUp(Math.Min(content, wanted.MaximumBytes(extent)), extent) / extent);
+            var extents = CowSizes.RoundUp(Math.Min(content, wanted.MaximumBytes(extent)), extent) / extent;
+            RefuseWithoutSpace(wanted, extents, await UseAsync(wanted, SpaceUse.Creation));
         }
         return (policy with { ExtentBytes = extent }).Initial(wanted.CapacityBytes);
     }
@@ -222,11 +224,13 @@ sealed class VolumeCreation(
         _ => null,
     };
 
-    void RefuseWithoutSpace(VolumeSpec wanted, long extents)
+    async Task<SpaceUse> UseAsync(VolumeSpec wanted, SpaceUse use) => wanted.IsNewDisk ? await term.Space.InBulkAsync(use, maps) : use;
+
+    void RefuseWithoutSpace(VolumeSpec wanted, long extents, SpaceUse use)
     {
         var group = term.Volumes.Group;
         var free = term.Domain.Devices.FreeExtents(group);
-        if ((SpaceRules.Refuse(new VolumeGroupDraft(group), wanted.Name, extents, SpaceUse.Creation) ?? (extents > free ? new EditOutcome.NoSpace(extents, free) : null)) is { } none)
+        if ((SpaceRules.Refuse(new VolumeGroupDraft(group), wanted.Name, extents, use) ?? (extents > free ? new EditOutcome.NoSpace(extents, free) : null)) is { } none)
         {
             throw PoolRefusals.Of(new PoolResult.Refused(none), $"volume {wanted.Name} was not created", group);
         }
@@ -312,7 +316,10 @@ sealed class VolumeCreation(
     async Task<IReadOnlyList<SegmentReply>> GrowAsync(VolumeSpec wanted, long bytes)
     {
         var extents = CowSizes.RoundUp(bytes, term.Volumes.Group.ExtentSizeBytes) / term.Volumes.Group.ExtentSizeBytes;
-        var group = await work.CommitAsync("fill", wanted.Name, draft => SpaceRules.Refuse(draft, wanted.Name, extents, SpaceUse.Creation) ?? draft.Extend(wanted.Name, extents));
+        // A guest may have started since the last step.
+        var use = await UseAsync(wanted, SpaceUse.Creation);
+        var group = await work.CommitAsync(
+            "fill", wanted.Name, draft => SpaceRules.Refuse(draft, wanted.Name, extents, use) ?? draft.Extend(wanted.Name, extents));
         return VolumeExtension.Segments(group, group.Find(wanted.Name)!);
     }
 

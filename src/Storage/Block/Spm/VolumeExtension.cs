@@ -51,6 +51,11 @@ sealed class VolumeExtension(
         // added device, because it is the emptiest.
         Func<PhysicalVolume, bool>? reached = request.Devices is { } seen ? pv => seen.Contains(pv.Uuid.ToString()) : null;
         var use = await IsCopiedToAsync(volume) ? SpaceUse.Maintenance : isOnDemand ? SpaceUse.Guest : SpaceUse.User;
+        if (request.HostId is null)
+        {
+            // No guest writes to this volume.
+            use = await term.Space.InBulkAsync(use, maps);
+        }
         var reply = await CommitAsync(
             volume, CowSizes.RoundUp(request.SizeBytes, extent) / extent, DomainView.MaximumBytes(volume, extent),
             use, Answer(volume, id), reached);
@@ -202,7 +207,8 @@ sealed class VolumeExtension(
     async Task<ExtendVolumeReply> ZeroAndExposeAsync(
         VolumeInfo volume, int number, long before, long after, long extent, JournalRecord.Begun operation, bool isNew)
     {
-        var reply = await CommitAsync(volume, after / extent, after, isNew ? SpaceUse.User : SpaceUse.Guest, isNew ? [operation] : []);
+        var use = isNew ? await term.Space.InBulkAsync(SpaceUse.User, maps) : SpaceUse.Guest;
+        var reply = await CommitAsync(volume, after / extent, after, use, isNew ? [operation] : []);
         try
         {
             await imager.ZeroAsync(SkipBytes(reply.Segments, before), term.Fence.MayWrite);
