@@ -239,6 +239,7 @@ sealed class Registration(
     static GuestRecord WithSettingsOf(GuestRecord former, GuestRecord record) => RestartMark.With(record, RestartMark.IsIn(former)) with
     {
         StartsAtBoot = former.StartsAtBoot, Order = former.Order, Hosts = former.Hosts, Home = former.Home, Snapshots = former.Snapshots,
+        DeviceHost = AllowedHosts.Bind(former, former.Host).DeviceHost,
     };
 
     /// <summary>H33: only the record has the definitions and firmware state of the guest's snapshots.</summary>
