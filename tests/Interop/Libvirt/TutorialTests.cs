@@ -14,7 +14,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
         """;
 
     /// <summary>What the simulated machines lack: KVM, a network for guests, and a terminal.</summary>
-    const string BareMachine = "--virt-type qemu --nonetworks --graphics none --noautoconsole";
+    const string BareMachine = "--virt-type qemu --nonetworks --graphics none --console none --noautoconsole";
 
     [Fact]
     public Task The_tutorial_leads_to_a_restored_backup_and_a_restarted_guest() => FollowAsync("file");
