@@ -168,6 +168,23 @@ public sealed class GuestRuleTests : IDisposable
     }
 
     [Fact]
+    public void H11_a_rollback_leaves_the_NVRAM_file_of_a_guest_that_once_had_the_name()
+    {
+        const string Own = "/var/lib/libvirt/qemu/nvram/former_VARS.fd";
+        var backup = site.Step(A, DefinitionAction.Export).Data;
+        site.Step(A, DefinitionAction.Register, Xml("first", Disks[0], $"<os><nvram template='/usr/share/plain.fd'>{Own}</nvram></os>"));
+        A.Libvirt.Define(DomainXml.Parse($"<domain><name>renamed</name><uuid>{Guid.AllBitsSet}</uuid>"
+            + "<os><nvram>/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram></os></domain>"));
+        SetFirmware(A, "of the other guest");
+
+        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
+        site.Step(A, new(DefinitionAction.EndRollback, Uuid, Data: backup));
+        site.Start(A);
+
+        Assert.Equal(("old", "of the other guest"), (File.ReadAllText(A.Folder.Root + Own), FirmwareOf(A)[0]));
+    }
+
+    [Fact]
     public void H12_a_guest_that_was_renamed_in_libvirt_gets_its_newest_firmware_state_when_it_is_unregistered()
     {
         site.Start(B);

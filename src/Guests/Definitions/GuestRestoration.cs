@@ -132,7 +132,7 @@ sealed class GuestRestoration(
         return archive.Settings?.ApplyTo(record) ?? record;
     }
 
-    static DomainXml DefinitionOf(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
+    DomainXml DefinitionOf(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
     {
         var (name, uuid) = (archive.Definition.Name, archive.Definition.Uuid);
         if ((name, uuid) != (guest.Name, guest.Uuid))
@@ -140,6 +140,14 @@ sealed class GuestRestoration(
             throw Refusal.Conflict($"the backup has the guest '{name}' with UUID {uuid}, and the pool has '{guest.Name}' with "
                 + $"{guest.Uuid}. Restore a copy with another --name.");
         }
-        return DefinitionGate.FromArchive(archive, notes);
+        var placed = PortableXml.Edit(archive.Definition, copy => FirmwareFiles.UseDefaults(copy));
+        var sharer = folder.FindNvramSharer(placed) ?? folder.FindRegisteredNvramSharer(placed);
+        if (sharer is null || guest.Record is not { } present || FirmwareFiles.Of(DomainXml.Parse(present.Xml), "").Nvram is not { } path)
+        {
+            return DefinitionGate.FromArchive(archive, notes);
+        }
+        // H11: a guest that once had this name keeps its UEFI variables in the default file, so this one stays with its own.
+        var portable = DefinitionGate.FromArchive(archive with { Definition = placed }, notes);
+        return PortableXml.Edit(portable, copy => copy.Root.Element("os")!.SetElementValue("nvram", path));
     }
 }
