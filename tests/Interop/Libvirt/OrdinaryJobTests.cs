@@ -62,7 +62,8 @@ public sealed partial class OrdinaryJobTests
         await pool.A.RefusedAsync($"spm guest restore {pool.Folder}/backup vm --in-place", "backup shop --in-place");
         Assert.Contains("keeps its present name", await pool.A.DoAsync($"spm guest restore {pool.Folder}/backup shop --in-place 2>&1"));
 
-        var retired = await pool.A.DoAsync("spm guest unregister shop 2>&1; virsh undefine shop --nvram; spm disk delete db --yes");
+        var retired = await pool.A.DoAsync(
+            "spm guest unregister shop --force 2>&1; virsh undefine shop --nvram; spm disk delete db --yes");
         await pool.B.DoAsync(AdviceIn(retired, "virsh undefine"));
         Assert.Empty(await pool.B.DoAsync("virsh list --all --name"));
     }
