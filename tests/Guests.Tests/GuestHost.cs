@@ -385,12 +385,13 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             Links = new DiskLinks($"{directory}/links", $"{directory}/disks"), QemuAccess = new QemuAccess(null), Hooks = PoolHooks.None,
             Libvirt = Libvirt, Loops = node.Loops, Upgrades = new Upgrades.UpgradeProgress($"{directory}/upgrades"),
         };
-        var tasks = new GuestTasks(live, _ => false, ended => world.After(0, () =>
+        var attached = new AttachmentList(directory, Boot, node.Log);
+        var tasks = new GuestTasks(live, attached, _ => false, ended => world.After(0, () =>
         {
             world.Trace($"host {id}: {ended.Kind} {ended.State} {ended.Error}");
             Assert.NotEqual(Defects.Reason, ended.Reason);
         }));
-        Attachments = new AttachmentService(live, tasks, new AttachmentList(directory, Boot, node.Log));
+        Attachments = new AttachmentService(live, tasks, attached);
         var disks = new ManagedDisks(Attachments);
         var poolDisks = new DomainDisks(live.Links, TestDomain.Uuid, directory);
         var saved = new SavedGuests(live, SavedFolder);

@@ -57,6 +57,23 @@ public sealed class MigrationCrashTests
         Assert.Empty(loser.Active);
     });
 
+    [Fact]
+    public void G4_no_task_begins_while_a_destination_is_prepared_of_which_QEMU_knows_nothing()
+    {
+        using var world = GuestWorld.Started(1);
+        Attach(world, world.Source, incoming: false);
+        world.Source.StartQemu("running");
+        Attach(world, world.Spm, incoming: true);
+        TaskReply Snapshot() => world.Await(world.Source.CallAsync(node =>
+            node.GuestTasks!.BeginAsync(new GuestWork.Snapshot("nightly", "off") { Guest = "vm" })));
+
+        Assert.Contains("is being migrated", Assert.Throws<Refusal>(Snapshot).Message);
+
+        world.Await(world.Spm.CallAsync(node => node.Attachments!.DetachAsync("db")));
+        world.RunUntil(() => world.Source.Attachments!.List.All is [{ Peer: null }], "the source notices");
+        Assert.Equal("snapshot", Snapshot().Kind);
+    }
+
     static void Attach(GuestWorld world, GuestHost host, bool incoming) => world.Await(host.CallAsync(async _ =>
         await host.Attachments!.AttachAsync(
             new AttachOrder(Guid.Parse(GuestWorld.Disk), GuestHost.Qmp, ReadOnly: false, incoming),

@@ -58,6 +58,8 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
     public bool IsInTask(Attachment attachment) =>
         tasks.Running.Any(task => task.Images.Contains(attachment.Disk) || task.Note.Qmp.Length > 0 && task.Note.Qmp == attachment.Guest);
 
+    public GuestTasks Tasks => tasks;
+
     /// <summary>Waits until no task is changing the chains of these disks, and returns the pool's volumes.</summary>
     /// <param name="ids">UUIDs of images or volumes.</param>
     /// <param name="toWrite">The disks are needed for writing, so try to fence a silent host whose task blocks one of them (R38).</param>

@@ -35,10 +35,7 @@ sealed class OutgoingDisks(AttachmentService disks)
             }
             return;
         }
-        if (disks.IsInTask(own))
-        {
-            throw Refusal.Conflict($"a task is running on {own.User}. Try again when 'spm task list' shows that it has finished.");
-        }
+        RefuseInTask(own);
         var phase = await disks.PhaseAsync(own);
         for (var polls = 0; phase is null && own.IsLibvirt && polls < 10; polls++, phase = await disks.PhaseAsync(own))
         {
@@ -49,11 +46,16 @@ sealed class OutgoingDisks(AttachmentService disks)
             throw Refusal.Conflict($"{own.User} is using it there, and is not being migrated. Stop or migrate that guest first.");
         }
         using var held = await list.LockAsync(own.Disk);
-        // Assign a new Start, so that stale observations of an earlier migration cannot cancel this one.
-        list.Update([own], one => one.State != AttachmentState.Writer ? one : one with
+        disks.Tasks.Exclusively(() =>
         {
-            Volume = asked.Volume, Peer = asked.Host, Start = Guid.NewGuid(),
-            IsMigrating = phase is MigrationPhase.Sending or MigrationPhase.Switching,
+            // A task may have begun meanwhile. Once the disk has a peer, none can.
+            RefuseInTask(own);
+            // Assign a new Start, so that stale observations of an earlier migration cannot cancel this one.
+            list.Update([own], one => one.State != AttachmentState.Writer ? one : one with
+            {
+                Volume = asked.Volume, Peer = asked.Host, Start = Guid.NewGuid(),
+                IsMigrating = phase is MigrationPhase.Sending or MigrationPhase.Switching,
+            });
         });
     }
 
@@ -139,6 +141,14 @@ sealed class OutgoingDisks(AttachmentService disks)
     }
 
     static Refusal StaysHere => new(RefusalCode.Conflict, "the guest has stayed on the source host.") { Reason = Stays };
+
+    void RefuseInTask(Attachment own)
+    {
+        if (disks.IsInTask(own))
+        {
+            throw Refusal.Conflict($"a task is running on {own.User}. Try again when 'spm task list' shows that it has finished.");
+        }
+    }
 
     async Task RefuseUnlessLeftAsync(Attachment writer, bool isDestination)
     {

@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.Journal;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live.Flows;
 using OvirtSpm.VolumeOps.Hooks;
 
@@ -7,7 +8,7 @@ namespace OvirtSpm.Guests.Live;
 /// <summary>The tasks on the running guests of this node: one at a time for each guest.</summary>
 /// <param name="isHere">Whether an address refers to this machine.</param>
 /// <param name="onEnded">Called when a task has finished.</param>
-sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskReply> onEnded) : IGuestTasks
+sealed class GuestTasks(LiveHost host, AttachmentList attachments, Func<string, bool> isHere, Action<TaskReply> onEnded) : IGuestTasks
 {
     const int Kept = 256;
 
@@ -75,6 +76,15 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
         catch (QmpCommandException refused)
         {
             throw TaskRun.RefusalOf(refused);
+        }
+    }
+
+    /// <summary>No task begins while the action runs.</summary>
+    public void Exclusively(Action action)
+    {
+        lock (tasks)
+        {
+            action();
         }
     }
 
@@ -215,6 +225,7 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
             {
                 // Also count tasks that have finished in the meantime, because they may have changed the disks that were just read.
                 RefuseBusy(guest.Name, tasks.Values.Except(ended));
+                RefuseMigrating(asked, note);
                 tasks.Add(id, task);
             }
             _ = EndAsync(task, () => WithHooksAsync(asked, $"{task.Note.Disks[0]}", () => new TaskRun(host, task).RunAsync(asked, guest, disks)));
@@ -272,6 +283,16 @@ sealed class GuestTasks(LiveHost host, Func<string, bool> isHere, Action<TaskRep
     {
         var snapshot = (asked as GuestWork.Snapshot)?.Name ?? (asked as GuestWork.Merge)?.SnapshotName;
         return all.FirstOrDefault(volume => volume.Name == snapshot)?.Alias ?? TaskList.SubjectOf(disk.Alias, snapshot);
+    }
+
+    /// <summary>G4: QEMU learns of a migration only once its destination is ready, which may take seconds.</summary>
+    void RefuseMigrating(GuestWork asked, TaskNote note)
+    {
+        var own = attachments.All.Where(one => one.Guest == note.Qmp || note.Disks.Contains(one.Volume));
+        if (asked is not GuestWork.Migrate && own.Any(one => one is { Peer: not null, HasEnded: false }))
+        {
+            throw Refusal.Conflict($"guest '{note.Guest}' is being migrated. Wait for the migration to complete.");
+        }
     }
 
     void RefuseBusy(string guest) => RefuseBusy(guest, Running);

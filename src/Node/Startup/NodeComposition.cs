@@ -111,8 +111,9 @@ static class NodeComposition
             Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks, Libvirt = folder.Libvirt,
             Loops = node.Loops, Upgrades = new UpgradeProgress(Path.Combine(state, "upgrades")),
         };
-        var tasks = new GuestTasks(live, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
-        var attachments = new AttachmentService(live, tasks, new AttachmentList(sockets, BootId.Read(), log));
+        var attached = new AttachmentList(sockets, BootId.Read(), log);
+        var tasks = new GuestTasks(live, attached, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));
+        var attachments = new AttachmentService(live, tasks, attached);
         var disks = new ManagedDisks(attachments);
         var poolDisks = new DomainDisks(common.Links, node.ControlArea.Uuid, sockets);
         var saved = new SavedGuests(live, Path.Combine(state, "saved"));
