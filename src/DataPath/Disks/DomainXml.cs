@@ -24,20 +24,28 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
     /// <exception cref="Refusal">The text is not the XML of a libvirt domain.</exception>
     public static DomainXml Parse(string xml)
     {
+        var root = ParseElement(xml);
+        return Guid.TryParse((string?)root.Element("uuid"), out var uuid) && (string?)root.Element("name") is { Length: > 0 } name
+            ? new(root, uuid, name, [.. root.Elements("devices").Elements("disk").Select(disk => new DomainDisk(disk))])
+            : throw NoDomain("It has no name or no UUID.");
+    }
+
+    /// <exception cref="Refusal">The text is not XML.</exception>
+    public static XElement ParseElement(string xml)
+    {
         try
         {
             RefuseDeep(xml);
             using var reader = XmlReader.Create(new StringReader(xml));
-            var root = XElement.Load(reader);
-            return Guid.TryParse((string?)root.Element("uuid"), out var uuid) && (string?)root.Element("name") is { Length: > 0 } name
-                ? new(root, uuid, name, [.. root.Elements("devices").Elements("disk").Select(disk => new DomainDisk(disk))])
-                : throw new XmlException("It has no name or no UUID.");
+            return XElement.Load(reader);
         }
         catch (XmlException wrong)
         {
-            throw Refusal.Invalid($"the input is not the XML of a libvirt domain: {wrong.Message}");
+            throw NoDomain(wrong.Message);
         }
     }
+
+    static Refusal NoDomain(string why) => Refusal.Invalid($"the input is not the XML of a libvirt domain: {why}");
 
     /// <summary>Deep nesting takes quadratic time and memory. A disk with the longest backing chain stays below the limit.</summary>
     static void RefuseDeep(string xml)

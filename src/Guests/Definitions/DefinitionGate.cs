@@ -13,7 +13,8 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
 
     /// <summary>Checks a definition that a user registers.</summary>
     /// <param name="isFromLibvirt">libvirt has accepted it already.</param>
-    public async Task CheckAsync(DomainXml portable, bool isFromLibvirt, GuestNotes notes)
+    /// <returns>The definition with the <see cref="ChosenValues"/> that libvirt has added.</returns>
+    public async Task<DomainXml> CheckAsync(DomainXml portable, bool isFromLibvirt, GuestNotes notes)
     {
         notes.Warnings.AddRange(PortabilityCheck.Run(portable));
         folder.RefuseSharedNvram(portable);
@@ -25,8 +26,15 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         }
         else if (!isFromLibvirt)
         {
-            await RequireAcceptedAsync(portable);
+            await RequireAcceptedAsync(portable, async copy =>
+                portable = ChosenValues.Add(portable, await folder.Libvirt.DefinitionAsync($"{copy}")));
         }
+        if (portable.Root.Elements("devices").Elements("interface").Any(card => card.Element("mac") is null))
+        {
+            notes.Warnings.Add("a network interface has no <mac>, so its address changes at each start. Register the file on a host with "
+                + "libvirt");
+        }
+        return portable;
     }
 
     /// <summary>H17: prepares an archive's definition. Its faults are only warnings, because the archive may be all that is left.</summary>
@@ -60,17 +68,19 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         }
     }
 
-    public async Task RequireAcceptedAsync(DomainXml portable)
+    /// <inheritdoc cref="RejectionOfAsync" path="/param"/>
+    public async Task RequireAcceptedAsync(DomainXml portable, Func<Guid, Task>? inspect = null)
     {
-        if (await RejectionOfAsync(portable) is { } error)
+        if (await RejectionOfAsync(portable, inspect) is { } error)
         {
             throw Refusal.Invalid($"libvirt rejects this definition of guest '{portable.Name}', so it was not stored: {error}");
         }
     }
 
     /// <summary>Has libvirt define a copy under a scratch name. Without libvirt or one of the disks, nothing is checked.</summary>
+    /// <param name="inspect">Gets the UUID of the copy while that exists.</param>
     /// <returns>libvirt's error, or null.</returns>
-    public async Task<string?> RejectionOfAsync(DomainXml portable)
+    public async Task<string?> RejectionOfAsync(DomainXml portable, Func<Guid, Task>? inspect = null)
     {
         if (!folder.HasLibvirt || await sources.TryRenderAsync(portable) is not { } rendered)
         {
@@ -94,6 +104,10 @@ sealed class DefinitionGate(DiskSources sources, RunDisks runDisks, KeptGuests k
         catch (Refusal rejected) when (rejected.Code == RefusalCode.Conflict)
         {
             return rejected.Message;
+        }
+        if (inspect is not null)
+        {
+            await inspect(uuid);
         }
         await folder.Libvirt.UndefineAsync(uuid);
         return null;

@@ -40,10 +40,6 @@ static class PortabilityCheck
         {
             warnings.Add("libvirt's secrets are not stored in the pool or in backups; define them on every host");
         }
-        if (devices.Elements("interface").Any(card => card.Element("mac") is null))
-        {
-            warnings.Add("a network interface has no <mac>, so its address differs on each host");
-        }
         return warnings;
     }
 

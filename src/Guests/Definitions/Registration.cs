@@ -14,7 +14,9 @@ sealed class Registration(
         {
             return marked;
         }
-        var domain = step.Xml is null ? await local.ReadAsync(step.Guest) : DomainXml.Parse(step.Xml);
+        var domain = step.Xml is null ? await local.ReadAsync(step.Guest) : await ChosenValues.ParseAsync(step.Xml, UuidOfAsync);
+        // Another domain's node must get the same UUID.
+        step = step with { Xml = step.Xml is null ? null : $"{domain.Root}" };
         if (step.Xml is not null && domain.Name != step.Guest && $"{domain.Uuid}" != step.Guest)
         {
             throw Refusal.Invalid($"the XML defines the guest '{domain.Name}', not '{step.Guest}'.");
@@ -42,7 +44,12 @@ sealed class Registration(
         var portable = await sources.MakePortableAsync(domain, stored);
         var notes = new GuestNotes();
         await (stored is null ? Task.CompletedTask : WarnOfUnknownPathsAsync(domain, portable, notes));
-        await gate.CheckAsync(portable, isFromLibvirt: step.Xml is null, notes);
+        if (step.Xml is not null && (stored ?? LibvirtFiles.TryRead(folder.DefinitionOf(domain.Name))) is { } earlier
+            && earlier.Uuid == domain.Uuid)
+        {
+            portable = ChosenValues.Add(portable, earlier);
+        }
+        portable = await gate.CheckAsync(portable, isFromLibvirt: step.Xml is null, notes);
         if (stored is null && await HomeOfAsync(portable) is { } home && found is null && !step.Direct)
         {
             return (await OtherDomains.PassOnAsync(home, step)).Guest!;
@@ -95,6 +102,13 @@ sealed class Registration(
         GiveUpSnapshots(guest, force, notes);
         RenameNote.Delete(folder, guest.Uuid);
         return await RemoveAsync(guest, notes);
+    }
+
+    /// <summary>A file without a UUID means the guest that has its name, in the pool or else in this host's libvirt.</summary>
+    async Task<Guid> UuidOfAsync(string name)
+    {
+        PortabilityCheck.RequireName(name);
+        return (await locator.FindAsync(name))?.Guest.Uuid ?? LibvirtFiles.TryRead(folder.DefinitionOf(name))?.Uuid ?? Guid.NewGuid();
     }
 
     async Task<DefinitionReply> RemoveAsync(RegisteredGuest guest, GuestNotes notes)
