@@ -29,14 +29,15 @@ sealed class GuestOperations(string self) : IGuestOperations
     {
         context = context.WithDomainAt(self);
         var guest = await WholeGuest.ReadAsync(context, self, request.Disk);
+        // H34: a disk that virsh has just attached or detached belongs to the guest's newest definition.
+        if (await guest.SaveEditsAsync())
+        {
+            guest = await WholeGuest.ReadAsync(context, self, $"{guest.Reply.Uuid}");
+        }
         var (result, top) = (guest.Reply, (VolumeReply?)null);
         switch (request)
         {
             case CloneGuestRequest clone:
-                if (await guest.SaveEditsAsync())
-                {
-                    guest = await WholeGuest.ReadAsync(context, self, $"{guest.Reply.Uuid}");
-                }
                 result = await new GuestClone(context, guest, clone).RunAsync();
                 break;
             case DeleteGuestRequest deletion:

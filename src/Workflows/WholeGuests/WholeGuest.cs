@@ -97,7 +97,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
     public async Task<bool> SaveEditsAsync()
     {
         var editors = Reply.Host is { } own ? [own] : record.DefinedOn ?? [];
-        if (Reply.State is not (DefinitionReply.Stopped or DefinitionReply.Saved) || editors is [])
+        if (Reply.State is DefinitionReply.Moving or DefinitionReply.Damaged || editors is [])
         {
             return false;
         }

@@ -41,6 +41,9 @@ sealed class ModelGuest(string name, Guid uuid)
     /// <summary>Why a host cannot undefine the guest.</summary>
     public string? Obstacle { get; set; }
 
+    /// <summary>The target of a disk that virsh has detached, and that the record still has.</summary>
+    public string? UnsavedDetach { get; set; }
+
     /// <summary>The snapshots in its record.</summary>
     public List<(SnapshotEntry Entry, byte[] Archive)> Entries { get; } = [];
 

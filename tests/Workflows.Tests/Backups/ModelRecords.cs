@@ -26,6 +26,9 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
                 break;
             case RecordAction.CheckUndefine or RecordAction.Undefine when found.Obstacle is { } obstacle:
                 throw Refusal.Conflict(obstacle);
+            case RecordAction.SaveEdits when found.UnsavedDetach is { } target:
+                found.Disks.Remove(target);
+                break;
             case RecordAction.Delete:
                 world.Guests.Remove(found);
                 break;

@@ -207,6 +207,17 @@ public sealed class WholeGuestTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task H34_a_deletion_spares_a_disk_that_virsh_has_just_detached()
+    {
+        guest.UnsavedDetach = "vdb";
+
+        await RunAsync(new DeleteGuestRequest(Disks: true));
+
+        Assert.Empty(world.Guests);
+        Assert.Contains(await world.Nodes[^1].AskAsync(new ListVolumesRequest()), volume => volume.Alias == "vm-1");
+    }
+
+    [Fact]
     public async Task H33_a_later_snapshot_of_one_disk_does_not_stand_for_the_one_whose_name_it_has()
     {
         await RunAsync(new SnapshotGuestRequest("one"));
