@@ -159,6 +159,7 @@ public sealed class RouteRoleTests
         Admin POST /v1/definitions/{guest}/deletion
         Admin POST /v1/definitions/{guest}/steps
         Operator POST /v1/definitions/{guest}/stop
+        Operator DELETE /v1/definitions/{guest}/memory
         Admin POST /v1/definitions/{guest}/settings
         Member POST /v1/definitions/{guest}/power-off
         Member GET /v1/definitions/{guest}/record

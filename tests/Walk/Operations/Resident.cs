@@ -92,6 +92,7 @@ sealed class Resident(Pool pool)
     {
         user.Finish($"guest set {Name} --order {user.Random.Next(10)}");
         user.Finish($"guest stop {Name} --force");
+        user.Finish($"guest discard-memory {Name}");
         user.AwaitEndOfFailure();
         var (resident, host) = (user.Pool.Resident!, user.AnyHost);
         Retry.Run($"start {Name}", () => user.Spm($"guest start {Name}", host));
