@@ -27,10 +27,8 @@ static class Advice
 
     public static string DiscardSavedMemory(string guest) => $"'virsh managedsave-remove {Shell.Domain(guest)}'";
 
-    /// <summary>The pool's own command also works for a host that is away, and after <c>virsh save</c>.</summary>
-    /// <param name="host">The host of a guest that may not be registered.</param>
-    public static string DiscardMemory(string guest, string? host = null) =>
-        $"'spm guest discard-memory {Shell.Name(guest, host is null ? "" : $"--on {Shell.Word(host)}")}'";
+    /// <summary>For a registered guest. It also works while the guest's host is away, and after <c>virsh save</c>.</summary>
+    public static string DiscardMemory(string guest) => $"'spm guest discard-memory {Shell.Name(guest)}'";
 
     /// <remarks>Without --config, virsh fails for a stopped guest.</remarks>
     public static string RemoveDrive(string guest, string target) =>
@@ -55,7 +53,11 @@ static class Advice
     public static string EditDefinition(string guest, string options) =>
         "virt-xml " + (guest.StartsWith('-') ? Shell.Name(guest, options) : $"{Shell.Domain(guest)} {options}");
 
-    public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host) =>
-        $"the pool may run guest '{guest}' only on {string.Join(", ", allowed)}. If '{host}' has the same devices and directories, allow "
-        + $"it with 'spm guest set {Shell.Name(guest, "--hosts " + Shell.Word(string.Join(',', allowed.Append(host))))}'";
+    public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host)
+    {
+        var limit = allowed is [] ? $"it is unknown which host has the devices and directories of guest '{guest}'. If '{host}' has them"
+            : $"the pool may run guest '{guest}' only on {string.Join(", ", allowed)}. If '{host}' has the same devices and directories";
+        var hosts = Shell.Word(string.Join(',', allowed.Append(host)));
+        return $"{limit}, allow it with 'spm guest set {Shell.Name(guest, "--hosts " + hosts)}'";
+    }
 }

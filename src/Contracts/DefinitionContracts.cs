@@ -24,6 +24,9 @@ public sealed record DefinitionReply(
     /// </summary>
     public string? Down { get; init; }
 
+    /// <summary>True if <c>virsh save</c> has saved it, so that only <c>virsh restore</c> resumes it, and otherwise null.</summary>
+    public bool? HasSaveFile { get; init; }
+
     /// <summary>In the list: what has happened to a guest that is not as it is wanted.</summary>
     public string? Reason { get; init; }
 
@@ -33,7 +36,7 @@ public sealed record DefinitionReply(
     /// <inheritdoc cref="GuestSettingsRequest.Order"/>
     public int? Order { get; init; }
 
-    /// <summary>The hosts on which the pool may start it; null for all.</summary>
+    /// <summary>The hosts on which it may start; null for all, and empty if the host of its devices is unknown.</summary>
     public IReadOnlyList<string>? Hosts { get; init; }
 
     /// <summary>True if the SPM keeps it running, and otherwise null.</summary>
@@ -59,6 +62,9 @@ public sealed record DefinitionReply(
 
     /// <summary>The archives on the node's host with the definitions and firmware state that the request has replaced.</summary>
     public IReadOnlyList<string>? Kept { get; init; }
+
+    /// <summary>The words that stand for <see cref="Hosts"/> in a list.</summary>
+    internal static IReadOnlyList<string> HostWords(IReadOnlyList<string>? hosts) => hosts is [] ? ["none"] : hosts ?? ["all"];
 }
 
 /// <summary>Stores a guest in the domain of its first disk, or updates its definition.</summary>

@@ -50,5 +50,19 @@ public sealed class UnregisteredStartTests : IDisposable
         Assert.Single(Second.Attachments!.List.All);
     }
 
+    [Fact]
+    public void H11_a_registration_on_the_other_host_gives_it_no_new_TPM_either()
+    {
+        Second.Libvirt.Define(site.Render(Second, DomainXml.Parse(Xml("", Disks[0]))));
+        site.Step(Second, DefinitionAction.Register);
+
+        Assert.Contains("Run 'spm guest start vm' there", Assert.Throws<Refusal>(() => site.Start(Second)).Message);
+        site.Start(First);
+        site.Stop(First);
+        site.Start(Second);
+
+        Assert.Equal("keys", FirmwareOf(Second)[1]);
+    }
+
     void Prepare(GuestHost host) => site.Hook(host, "prepare", $"{site.Render(host, DomainXml.Parse(Xml("", Disks[0]))).Root}");
 }

@@ -11,6 +11,9 @@ sealed class SavedMemoryGuard(INodeService node, IDiskService? disks)
             case VolumeChange change when change.IsMerge || change is VolumeChange.Resize or VolumeChange.Revert or VolumeChange.Pull:
                 await CheckAsync(change.Volume);
                 break;
+            case DeleteVolumeRequest deletion:
+                await CheckAsync(deletion.Volume);
+                break;
             case CreateVolumeRequest { Replaces: { } replaced }:
                 await CheckAsync(replaced);
                 break;

@@ -4,14 +4,18 @@ namespace OvirtSpm.Guests.Definitions;
 /// <remarks>Another host may have other data in the same directory, or another device at the same address.</remarks>
 static class AllowedHosts
 {
-    /// <returns>Null for all hosts.</returns>
+    /// <returns>Null for all hosts. It is empty for a guest from an archive that does not name the host of its devices.</returns>
     public static IReadOnlyList<string>? Of(GuestRecord record, DomainXml definition)
     {
         if (record.Hosts is { } chosen)
         {
             return chosen is [] ? null : chosen;
         }
-        return (record.DeviceHost ?? record.Host) is { } own && PortabilityCheck.UsesHost(definition) ? [own] : null;
+        if (!PortabilityCheck.UsesHost(definition))
+        {
+            return null;
+        }
+        return (record.DeviceHost ?? record.Host) is { } own ? [own] : [];
     }
 
     /// <summary>Stores the host of the guest's directories and devices, so that a run elsewhere does not change it.</summary>

@@ -20,7 +20,7 @@ sealed record GuestArchive(DomainXml Definition, FirmwareState Firmware)
 
     public IReadOnlyList<ArchivedDisk> Disks { get; init; } = [];
 
-    /// <summary>Null for a guest that was not registered, and in the archives of 1.5.0 and before.</summary>
+    /// <summary>Null in the archives of 1.5.0 and before.</summary>
     public ArchivedSettings? Settings { get; init; }
 
     /// <summary>H13: set unless the firmware state belongs to the disks. The text continues "the backup".</summary>

@@ -43,7 +43,8 @@ sealed class GuestDefinitions : IGuestDefinitions
         (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, ends, folder), new(sources, kept, folder));
         registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
-        (inventory, export) = (new(host, store, sources, others, silence, folder), new(sources, runs, local, gate, folder));
+        inventory = new(host, store, sources, others, silence, folder);
+        export = new(host.Membership.Identity.Name, sources, runs, local, gate, folder);
         autostart = new(host, store, runs, local, folder);
         tidying = new(host, store, local, registration, autostart, folder);
         var (memory, unregistered) = (new SavedMemory(host, store, folder), new UnregisteredFirmware(host, poolDisks, folder));

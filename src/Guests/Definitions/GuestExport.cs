@@ -4,7 +4,8 @@ using OvirtSpm.Guests.References;
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Makes the archive of a guest for a backup, from the definition that this host would start and the disks in use.</summary>
-sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions local, DefinitionGate gate, GuestFolder folder)
+/// <param name="self">This host's name.</param>
+sealed class GuestExport(string self, DiskSources sources, GuestRuns runs, LocalDefinitions local, DefinitionGate gate, GuestFolder folder)
 {
     public async Task<DefinitionStepReply> ExportAsync(RegisteredGuest guest)
     {
@@ -46,7 +47,8 @@ sealed class GuestExport(DiskSources sources, GuestRuns runs, LocalDefinitions l
         {
             warnings.Add($"the backup lacks the edits for the next start of guest '{complete.Name}', which {omitted}");
         }
-        var settings = registered is null ? null : ArchivedSettings.Of(registered.Valid);
+        var settings = registered is null
+            ? new(Hosts: null, self, Order: null, StartsAtBoot: false) : ArchivedSettings.Of(registered.Valid);
         return new(Data: new GuestArchive(complete, firmware) { Settings = settings }.Format()) { Warnings = warnings };
     }
 

@@ -53,6 +53,9 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>G7: where the last host has the guest's saved memory; see <see cref="SavedMemory"/>.</summary>
     public string? Memory { get; init; }
 
+    /// <summary>The host that has yet to delete discarded memory. Unlike <see cref="Memory"/>, this outlasts a run elsewhere.</summary>
+    public string? DiscardsOn { get; init; }
+
     /// <summary>H32: the host whose directories and devices the definition means.</summary>
     public string? DeviceHost { get; init; }
 

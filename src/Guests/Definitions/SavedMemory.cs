@@ -39,14 +39,15 @@ sealed class SavedMemory(LiveHost host, DefinitionStore store, GuestFolder folde
     /// <summary>On the guest's host, brings the record and libvirt's save file in step. It reads the storage only if they differ.</summary>
     public async Task<RegisteredGuest> FollowAsync(RegisteredGuest guest)
     {
-        if (IsStoppedHere(guest) && guest.Valid.Memory == Discarded && folder.HasManagedSave(guest.Name))
+        if (guest.Record?.DiscardsOn == Self && folder.HasLibvirt && host.Membership.IsValid)
         {
-            // The guest may have run, and been saved again, since this copy of the record was read.
-            guest = await store.ReadAsync(guest.Volume);
-            if (IsStoppedHere(guest) && guest.Valid.Memory == Discarded)
+            // The guest may have run here, and been saved again, since this copy of the record was read.
+            var record = (await store.ReadAsync(guest.Volume)).Valid;
+            if (record.DiscardsOn == Self && (record.Host != Self || record.Memory == Discarded))
             {
-                await folder.Libvirt.DiscardMemoryAsync(guest.Uuid);
+                await DeleteFileAsync(guest);
             }
+            guest = await store.ChangeAsync(guest, now => now.Valid.DiscardsOn == Self ? now.Valid with { DiscardsOn = null } : null);
         }
         if (Corrected(guest) is null || !host.Membership.IsValid)
         {
@@ -58,11 +59,12 @@ sealed class SavedMemory(LiveHost host, DefinitionStore store, GuestFolder folde
     /// <summary>The record is changed first, so that this also works while the guest's host is away.</summary>
     public async Task<RegisteredGuest> DiscardAsync(RegisteredGuest guest, GuestNotes notes)
     {
-        guest = await store.ChangeAsync(guest, now => now.Valid.IsRunning ? null : With(now.Valid, Discarded));
+        guest = await store.ChangeAsync(guest, now =>
+            now.Valid.IsRunning ? null : With(now.Valid, Discarded) with { DiscardsOn = now.Valid.Host });
         // This host may have the memory of an earlier run.
-        if (guest.Valid.Host != Self && folder.HasManagedSave(guest.Name) && !folder.HasNamesake(guest.Definition))
+        if (guest.Valid.Host != Self)
         {
-            await folder.Libvirt.DiscardMemoryAsync(guest.Uuid);
+            await DeleteFileAsync(guest);
         }
         if (guest.Valid.IsRunning)
         {
@@ -80,7 +82,8 @@ sealed class SavedMemory(LiveHost host, DefinitionStore store, GuestFolder folde
         }
         catch (Exception failed) when (failed is Refusal or TimeoutException)
         {
-            notes.Warnings.Add($"'{last}' has not deleted the file with the guest's memory yet: {failed.Message}");
+            notes.Warnings.Add($"'{last}' has not deleted the file with the guest's memory yet: {failed.Message.TrimEnd('.')}. If "
+                + $"the file stays, run {Advice.DiscardSavedMemory(guest.Name)} there");
         }
         return guest;
     }
@@ -90,6 +93,14 @@ sealed class SavedMemory(LiveHost host, DefinitionStore store, GuestFolder folde
     {
         Memory = memory, Down = record.Down == DownCause.Saved && memory is null or Discarded ? DownCause.WithHost : record.Down,
     };
+
+    async Task DeleteFileAsync(RegisteredGuest guest)
+    {
+        if (folder.HasManagedSave(guest.Name) && !folder.HasNamesake(guest.Definition))
+        {
+            await folder.Libvirt.DiscardMemoryAsync(guest.Uuid);
+        }
+    }
 
     bool IsStoppedHere(RegisteredGuest guest) =>
         guest.Record is { IsRunning: false, IsMoving: false } record && record.Host == Self && folder.HasLibvirt;

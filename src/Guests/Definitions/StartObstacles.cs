@@ -14,17 +14,7 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
     string Self => host.Membership.Identity.Name;
 
     /// <summary>For <c>spm guest start</c> without <c>--force</c>.</summary>
-    public Task RefuseAsync(RegisteredGuest guest)
-    {
-        if (guest.Valid.Host == Self && guest.Valid.Memory == SavedMemory.OwnFile)
-        {
-            throw Refusal.Conflict($"guest '{guest.Name}' was not started, because it is saved in a file. Resume it with "
-                + $"'virsh restore FILE' on '{Self}', or discard its memory with {Advice.DiscardMemory(guest.Name)}.")
-                .Because(GuestRequest.SavedMemory);
-        }
-        // A guest that was forced to this host and saved here can resume nowhere else.
-        return RefuseAsync(guest.Describe(), checksHosts: guest.Valid.Host != Self || !guest.Valid.IsSaved());
-    }
+    public Task RefuseAsync(RegisteredGuest guest) => RefuseAsync(guest.Describe(), checksHosts: true);
 
     /// <summary>Tells the hooks of all this host's nodes that a command has checked or forced the start that it runs.</summary>
     public async Task<T> WithoutHookCheckAsync<T>(Guid guest, Func<Task<T>> start)
@@ -35,13 +25,27 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
         return await start();
     }
 
-    /// <summary>For the hook of a registered guest.</summary>
-    public async Task RefuseRegisteredAsync(Guid guest)
+    /// <summary>For the hook of a registered guest that boots.</summary>
+    /// <param name="written">The disks that the guest writes.</param>
+    public async Task RefuseRegisteredAsync(DomainXml domain, IReadOnlyList<VerifiedDisk> written)
     {
-        if (!File.Exists(NoteOf(guest)) && await locator.FindAsync($"{guest}") is { Guest: var found } && found.Host != Self)
+        var isChecked = File.Exists(NoteOf(domain.Uuid));
+        if (isChecked && !LacksTpm(domain) || await locator.FindAsync($"{domain.Uuid}") is not { } found)
         {
-            // H28: another manager has its own rules for where a guest runs.
-            await RefuseAsync(found, checksHosts: folder.Manager is null);
+            return;
+        }
+        // H28: another manager has its own rules for where a guest runs, and keeps its own save files.
+        if (!isChecked && (folder.Manager is null || found.Guest.Host != Self))
+        {
+            await RefuseAsync(found.Guest, checksHosts: folder.Manager is null);
+        }
+        // The guest may have been registered on a host that has never run it.
+        var hasNoStoredTpm = found.Own?.Record is { } record && FirmwareOrigin.Of(record, FirmwareState.Tpm) is null;
+        if (hasNoStoredTpm && written is not [] && LacksTpm(domain))
+        {
+            // The record would have the TPM of its own host.
+            var answers = (await AskAllAsync(written[0])).FindAll(one => one.Host.Name != found.Guest.Host);
+            await RefuseNewTpmAsync(domain, written[0], answers, $"'spm guest start {Shell.Name(domain.Name)}'");
         }
     }
 
@@ -49,27 +53,23 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
     /// <param name="written">The disks that the guest writes.</param>
     public async Task RefuseUnregisteredAsync(DomainXml domain, IReadOnlyList<VerifiedDisk> written)
     {
-        var tpm = FirmwareFiles.Of(domain, folder.Root).Tpm;
-        var lacksTpm = tpm is not null && !Directory.Exists(tpm);
+        var lacksTpm = LacksTpm(domain);
         if (written is [] || !lacksTpm && await saved.RanLastAsync(domain.Uuid, written.Select(disk => disk.Top.Name)) == true)
         {
             return;
         }
-        var others = (await host.Node().HostsAsync()).Where(one => one.HostId != host.Id).ToList();
-        var answers = others.Zip(await Task.WhenAll(others.Select(one => TryAskAsync(one, written[0].Top.Name)))).ToList();
+        var answers = await AskAllAsync(written[0]);
         foreach (var (other, users) in answers)
         {
             if (users?.FirstOrDefault(IsSaved) is { Guest: var name })
             {
                 throw Refusal.Conflict($"guest '{name}' is saved on '{other.Name}', and could not resume after a start on '{Self}'. "
-                    + $"Start it there, or discard its memory with {Advice.DiscardMemory(name, other.Name)}.");
+                    + $"Start it there, or discard its memory with {Advice.DiscardSavedMemory(name)}.");
             }
         }
-        if (lacksTpm && await FindTpmHostAsync(answers, written[0]) is { } owner)
+        if (lacksTpm)
         {
-            throw Refusal.Conflict($"guest '{domain.Name}' would get a new TPM on '{Self}', and lose the keys that it has on '{owner}'. "
-                + $"Run 'spm guest register {Shell.Name(domain.Name)}' there, so that every host gets its TPM. If it may have a new "
-                + $"one, run 'mkdir -p {Shell.Word(tpm!)}' here.");
+            await RefuseNewTpmAsync(domain, written[0], answers, $"'spm guest register {Shell.Name(domain.Name)}'");
         }
     }
 
@@ -89,6 +89,14 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
 
     async Task RefuseAsync(DefinitionReply guest, bool checksHosts)
     {
+        if (guest.Host == Self && guest.HasSaveFile == true)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is saved in a file, and could not resume after a boot. Resume it with "
+                + $"'virsh restore FILE' on '{Self}', or discard its memory with {Advice.DiscardMemory(guest.Name)}.")
+                .Because(GuestRequest.SavedMemory);
+        }
+        // A guest that was forced to this host and saved here can resume nowhere else.
+        checksHosts &= guest.Host != Self || !folder.HasManagedSave(guest.Name);
         var (word, isSaved) = (Shell.Guest(guest.Name, guest.Uuid), await IsSavedElsewhereAsync(guest));
         if (checksHosts && guest.Hosts is { } allowed && !allowed.Contains(Self))
         {
@@ -104,18 +112,37 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
         }
     }
 
-    /// <summary>A host that does not answer is taken to have the TPM if it was the last to write the guest's disk.</summary>
-    async Task<string?> FindTpmHostAsync(List<(HostReply Host, IReadOnlyList<DefinedGuestReply>? Users)> answers, VerifiedDisk disk)
+    bool LacksTpm(DomainXml domain) => FirmwareFiles.Of(domain, folder.Root).Tpm is { } tpm && !Directory.Exists(tpm);
+
+    /// <param name="command">The command that stores the TPM of the host on which it is run.</param>
+    async Task RefuseNewTpmAsync(DomainXml domain, VerifiedDisk disk, List<Answer> answers, string command)
     {
-        if (answers.Find(one => one.Users?.Any(user => user.HasTpm == true) == true).Host is { } owner)
+        if (await FindTpmHostAsync(answers, disk) is { } owner)
         {
-            return owner.Name;
+            throw Refusal.Conflict($"guest '{domain.Name}' would get a new TPM on '{Self}', and lose the keys that it has on '{owner}'. "
+                + $"Run {command} there, so that every host gets its TPM. If it may have a new "
+                + $"one, run 'mkdir -p {Shell.Word(FirmwareFiles.Of(domain, folder.Root).Tpm)}' here.");
+        }
+    }
+
+    async Task<List<Answer>> AskAllAsync(VerifiedDisk disk)
+    {
+        var others = (await host.Node().HostsAsync()).Where(one => one.HostId != host.Id);
+        return [.. await Task.WhenAll(others.Select(async one => new Answer(one, await TryAskAsync(one, disk.Top.Name))))];
+    }
+
+    /// <summary>A host that does not answer is taken to have the TPM if it was the last to write the guest's disk.</summary>
+    async Task<string?> FindTpmHostAsync(List<Answer> answers, VerifiedDisk disk)
+    {
+        if (answers.Find(one => one.Users?.Any(user => user.HasTpm == true) == true) is { } owner)
+        {
+            return owner.Host.Name;
         }
         foreach (var layer in disk.Chain.Where(layer => layer.Slot?.Image == disk.Top.Slot!.Image))
         {
             if (await host.Volumes.LastWriterAsync(layer) is { } writer)
             {
-                return answers.Find(one => one.Host.HostId == writer && one.Users is null).Host?.Name;
+                return answers.Find(one => one.Host.HostId == writer && one.Users is null)?.Host.Name;
             }
         }
         return null;
@@ -139,4 +166,7 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
     }
 
     string NoteOf(Guid guest) => $"{folder.StartNotes}/{guest}.checked";
+
+    /// <param name="Users">Null if the host does not answer.</param>
+    sealed record Answer(HostReply Host, IReadOnlyList<DefinedGuestReply>? Users);
 }

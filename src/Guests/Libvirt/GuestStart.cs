@@ -10,7 +10,7 @@ namespace OvirtSpm.Guests.Libvirt;
 sealed class GuestStart(
     AttachmentService disks, DomainDisks poolDisks, GuestAttachments attachments, SavedGuests saved, GuestDefinitions definitions)
 {
-    static readonly TimeSpan MigrationNoteLasts = TimeSpan.FromMinutes(10);
+    static readonly TimeSpan MigrationNoteLasts = TimeSpan.FromMinutes(10), ResumeNoteLasts = TimeSpan.FromMinutes(2);
 
     readonly LiveHost host = disks.Host;
     readonly ColdStart coldStart = new(poolDisks, disks.Host.Libvirt.Root);
@@ -18,7 +18,12 @@ sealed class GuestStart(
     /// <summary>When libvirt announced each incoming migration. Its <c>prepare</c> call looks like that of a start.</summary>
     readonly ConcurrentDictionary<Guid, long> migrations = [];
 
+    readonly ConcurrentDictionary<Guid, long> resumes = [];
+
     public void ExpectMigration(Guid domain) => migrations[domain] = host.Clock.GetTimestamp();
+
+    /// <summary>The <c>prepare</c> call that follows looks like that of a boot.</summary>
+    public void ExpectResume(Guid domain) => resumes[domain] = host.Clock.GetTimestamp();
 
     public void ForgetMigration(Guid domain) => migrations.TryRemove(domain, out _);
 
@@ -41,13 +46,10 @@ sealed class GuestStart(
         {
             coldStart.RequireErrorPolicy(domain, verified, isAutostart);
         }
-        if (!isIncoming && isRegistered && !isRestart)
+        var isResume = resumes.TryRemove(domain.Uuid, out var checkedAt) && host.Clock.GetElapsedTime(checkedAt) < ResumeNoteLasts;
+        if (!isIncoming && !isResume && !isRestart)
         {
-            await definitions.Obstacles.RefuseRegisteredAsync(domain.Uuid);
-        }
-        if (!isIncoming && !definitions.MayBeRegistered(domain, all))
-        {
-            await definitions.Obstacles.RefuseUnregisteredAsync(domain, verified.FindAll(one => !one.Disk.Xml.ReadOnly));
+            await RefuseBootAsync(domain, verified.FindAll(one => !one.Disk.Xml.ReadOnly), all);
         }
         saved.Begin(domain);
         var next = DefinitionAction.Begin;
@@ -62,6 +64,18 @@ sealed class GuestStart(
         ForgetMigration(domain.Uuid);
         attachments.Watch(LibvirtAddress.Of(domain.Uuid), domain.Name);
         return definitions.MayBeRegistered(domain, all) ? next : null;
+    }
+
+    async Task RefuseBootAsync(DomainXml domain, List<VerifiedDisk> written, IReadOnlyList<VolumeInfo> all)
+    {
+        if (PortableXml.RevisionOf(domain) is not null)
+        {
+            await definitions.Obstacles.RefuseRegisteredAsync(domain, written);
+        }
+        else if (!definitions.MayBeRegistered(domain, all))
+        {
+            await definitions.Obstacles.RefuseUnregisteredAsync(domain, written);
+        }
     }
 
     /// <summary>This guest is activated, watched and migrated manually, so only check that its disks are current.</summary>

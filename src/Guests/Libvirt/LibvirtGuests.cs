@@ -126,6 +126,7 @@ sealed class LibvirtGuests : ILibvirtGuests
     async Task<LibvirtReply> ResumeAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)
     {
         var reply = new LibvirtReply(disks.Host.Links.Folder, await resume.CheckAsync(domain, found));
+        start.ExpectResume(domain.Uuid);
         var mayBeRegistered = Definitions.MayBeRegistered(domain, await disks.Host.Volumes.ReadAsync());
         return mayBeRegistered ? reply with { Next = DefinitionAction.Find } : reply;
     }

@@ -57,6 +57,10 @@ sealed class Placement(IReadOnlyList<HostStanding> hosts, string what = "restart
         {
             return $"no host receives {what} ({Reasons(running, host => host.Room?.Objection ?? "it does not answer")})";
         }
+        if (guest.Hosts is [])
+        {
+            return $"it is unknown which host has its devices. Name it with 'spm guest set {Shell.Name(guest.Name, "--hosts HOST")}'";
+        }
         return guest.Hosts is { } chosen ? $"it may run only on {Words.Names(chosen)}" : "no other host is running";
     }
 

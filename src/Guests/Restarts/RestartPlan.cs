@@ -87,6 +87,11 @@ static class RestartPlan
         {
             return $"its newest data is not in the pool, but in {drive}. {OutsideData.Advice(guest.Name, guest.Host, drive)}";
         }
+        // H32: autostart means the last host, to which the guest may have been forced once.
+        if (guest is { IsMarked: false, Down: not DownCause.Saved, Hosts: { } allowed } && !allowed.Contains(guest.Host))
+        {
+            return Advice.AllowHost(guest.Name, allowed, guest.Host);
+        }
         if (RestartAttempt.AreExhausted(guest.Attempts))
         {
             return $"it has used up its {RestartAttempt.Limit} attempts, which 'spm events' shows. {StartAdvice(guest)}";

@@ -91,7 +91,7 @@ static class GuestControlVerbs
 
     static string Describe(DefinitionReply guest) =>
         $"has restart {Word(guest.Restart)}, autostart {Word(guest.Autostart)}, order {(guest.Order is { } order ? $"{order}" : "none")} "
-        + $"and hosts {string.Join(',', guest.Hosts ?? ["all"])}";
+        + $"and hosts {string.Join(',', DefinitionReply.HostWords(guest.Hosts))}";
 
     static string Word(bool? isOn) => isOn == true ? "on" : "off";
 }

@@ -33,7 +33,8 @@ static class GuestInfoVerb
             ("complete with", guest.Unfinished), ("wanted", guest.Wanted), ("host", guest.Host), ("taken from", guest.Home),
             ("memory", guest.MemoryBytes is { } bytes ? SizeText.Format(bytes) : null),
             ("restart", guest.Restart == true ? "on" : "off"), ("autostart", guest.Autostart == true ? "on" : "off"),
-            ("order", guest.Order is { } order ? $"{order}" : null), ("hosts", string.Join(", ", guest.Hosts ?? ["all"])),
+            ("order", guest.Order is { } order ? $"{order}" : null),
+            ("hosts", string.Join(", ", DefinitionReply.HostWords(guest.Hosts))),
             .. info.Drives.Select(drive => (drive.Target, (string?)Describe(drive))), ("outside the pool", guest.Outside),
             .. info.Snapshots.Select(one => ("snapshot", (string?)$"{one.Name}, {one.Taken:yyyy-MM-dd HH:mm:ss} UTC, {one.State}")),
             .. info.Unfit.GroupBy(host => host.Value, host => host.Key)

@@ -135,7 +135,7 @@ static class GuestList
             ("RESTART", guests.Exists(one => one.Restart == true), one => one.Restart == true ? "on" : "off"),
             ("AUTOSTART", guests.Exists(one => one.Autostart == true), one => one.Autostart == true ? "on" : "off"),
             ("ORDER", guests.Exists(one => one.Order is not null), one => one.Order is { } order ? $"{order}" : "–"),
-            ("HOSTS", guests.Exists(one => one.Hosts is not null), one => string.Join(',', one.Hosts ?? ["all"])),
+            ("HOSTS", guests.Exists(one => one.Hosts is not null), one => string.Join(',', DefinitionReply.HostWords(one.Hosts))),
             ("MEMORY", true, one => one.MemoryBytes is { } bytes ? SizeText.Format(bytes) : "–"),
             ("USED", true, one => SizeText.Format(one.UsedBytes)),
         }.FindAll(column => column.IsShown);

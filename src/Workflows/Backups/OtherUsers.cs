@@ -19,7 +19,7 @@ sealed class OtherUsers(WorkflowContext context, string url, IReadOnlyList<Volum
         if (everywhere.Find(one => one.State == GuestUserReply.Saved && one.Guest == guest) is { } saved)
         {
             throw Refusal.Conflict($"guest '{guest}' is saved on '{saved.Host}'. Start it there and shut it down, or discard its memory "
-                + $"with {Advice.DiscardMemory(guest, DependentGuests.HostToAsk(saved))}.");
+                + $"with {DependentGuests.DiscardAdvice(saved)}.");
         }
         if (silent is not [])
         {

@@ -68,8 +68,10 @@ static class DependentGuests
     /// <param name="change">What would make the memory unusable.</param>
     public static Refusal RefusalOfSaved(DefinedGuestReply saved, string change) => Refusal.Conflict(
         $"guest '{saved.Guest}' is saved on '{saved.Host}', and could not resume after {change}. Start it there first, or discard its "
-        + $"memory, which is like a power cut, with {Advice.DiscardMemory(saved.Guest, HostToAsk(saved))}.")
-        .Because(GuestRequest.SavedMemory);
+        + $"memory, which is like a power cut, with {DiscardAdvice(saved)}.").Because(GuestRequest.SavedMemory);
+
+    public static string DiscardAdvice(DefinedGuestReply saved) =>
+        HostToAsk(saved) is null ? Advice.DiscardMemory(saved.Guest) : $"{Advice.DiscardSavedMemory(saved.Guest)} there";
 
     /// <returns>Null if any host can discard the memory, because the guest's record has it.</returns>
     public static string? HostToAsk(DefinedGuestReply saved) => saved.SavedOn == saved.Host ? null : saved.Host;
@@ -93,7 +95,7 @@ static class DependentGuests
             if (readers.Find(one => one.Snapshots!.Contains(layer.Volume)) is (var guest, var host) { State: var state })
             {
                 var saved = state != GuestUserReply.Saved ? ""
-                    : $" Before that, resume the guest, or discard its memory with {Advice.DiscardMemory(guest, host)}.";
+                    : $" Before that, resume the guest, or discard its memory with {Advice.DiscardSavedMemory(guest)}.";
                 throw Refusal.Conflict($"guest '{guest}' on '{host}' is defined with '{layer.Alias ?? layer.Volume}', whose volume "
                     + $"this deletion changes. Run 'spm guest detach {Shell.Names(guest, layer.Volume)}' there first."
                     + saved);

@@ -18,8 +18,9 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
         var guest = (await node.RecordStepAsync(name, new(RecordAction.Read))).Record.Guest;
         if (guest.State is not (DefinitionReply.Running or DefinitionReply.Stopping))
         {
+            var host = guest.State == DefinitionReply.Saved ? guest.Host : to;
             throw Refusal.Conflict($"guest '{guest.Name}' is {guest.State}, so it cannot migrate. Start it with "
-                + $"'spm guest start {Shell.Guest(guest.Name, guest.Uuid)} --on {Shell.Word(to ?? "auto")}'.");
+                + $"'spm guest start {Shell.Guest(guest.Name, guest.Uuid)} --on {Shell.Word(host ?? "auto")}'.");
         }
         await RefuseManagerAsync();
         var outcome = to is not null && hosts.Find(to).Name == guest.Host ? new(guest.Name, EvacuatedGuest.Stayed) { Host = guest.Host }

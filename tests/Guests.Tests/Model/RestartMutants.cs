@@ -56,6 +56,6 @@ static class RestartMutants
             Project, "Definitions/RunEnds.cs", "=> outside.OfRunning(running);",
             "=> running.Name is [] ? outside.OfRunning(running) : null;"),
         new("host-directory-ignored", "H32: a guest with a directory of its host may run anywhere",
-            Project, "Definitions/AllowedHosts.cs", "own && PortabilityCheck", "own && own.Length == 0 && PortabilityCheck"),
+            Project, "Definitions/AllowedHosts.cs", "(!PortabilityCheck.UsesHost(definition))", "(definition.Name.Length > 0)"),
     ];
 }

@@ -86,6 +86,24 @@ public sealed class GuestFitTests
 
         Assert.Equal(["host1"], model.RunsOn);
         Assert.Equal(["host2"], model.Listed(model.Other).Hosts);
+        model.Stop(model.Other);
+        Assert.Throws<Refusal>(() => model.Site.Boot(model.Other, GuestSite.DefinedOn(model.Other)!));
+    }
+
+    [Fact]
+    public void H32_a_guest_from_an_archive_without_settings_starts_only_once_the_host_of_its_directory_is_named()
+    {
+        using var model = new RestartModel(devices: Folder);
+        model.Stop(model.Home);
+        var archive = GuestArchive.Read(model.Site.Step(model.Home, DefinitionAction.Export).Data) with { Settings = null };
+        model.Site.Unregister(model.Home);
+        model.Site.Step(model.Other, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
+
+        Assert.Contains("'spm guest set vm --hosts host1'", Assert.Throws<Refusal>(() => model.Start(model.Other)).Message);
+        model.Set(model.Other, new(Hosts: ["host1"]));
+        model.Start(model.Other);
+
+        Assert.Equal(["host1"], model.RunsOn);
     }
 
     [Fact]

@@ -45,14 +45,21 @@ public sealed class SavedGuestTests : IDisposable
         Assert.False(HasSaveFile);
     }
 
-    [Fact]
-    public void Memory_that_was_discarded_while_its_host_was_away_is_deleted_on_its_return()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Memory_that_was_discarded_while_its_host_was_away_is_deleted_on_its_return(bool runsMeanwhile)
     {
         model.Save(model.Home);
         model.Home.PowerOff();
 
         Assert.Contains("'host2' has not deleted the file", Assert.Single(model.DiscardMemory(model.Other).Warnings!));
         Assert.Equal(DefinitionReply.Stopped, model.Listed(model.Other).State);
+        if (runsMeanwhile)
+        {
+            model.Start(model.Other);
+            model.Stop(model.Other);
+        }
         model.Home.PowerOn();
         model.Pass(120);
 
@@ -93,9 +100,28 @@ public sealed class SavedGuestTests : IDisposable
 
         Assert.Contains("'virsh restore FILE'", Assert.Throws<Refusal>(() => model.Start(model.Home)).Message);
         Assert.Equal(GuestRequest.SavedMemory, Assert.Throws<Refusal>(() => model.Start(model.Other)).Reason);
+        Assert.Throws<Refusal>(() => model.Site.Boot(model.Home, GuestSite.DefinedOn(model.Home)!));
         model.DiscardMemory(model.Other);
         model.Start(model.Home);
 
+        Assert.Equal(["host2"], model.RunsOn);
+    }
+
+    [Fact]
+    public void G7_autostart_does_not_boot_a_guest_that_was_saved_into_a_file()
+    {
+        model.Set(model.Home, new(Autostart: true));
+        model.End(model.Home, RunEnd.Saved);
+        model.Pass(10);
+
+        model.Home.PowerOff();
+        model.Home.PowerOn();
+        model.Pass(200);
+
+        Assert.Empty(model.RunsOn);
+        Assert.Contains("'virsh restore FILE' on 'host2'", model.WhyDown());
+        model.DiscardMemory(model.Other);
+        model.Pass(60);
         Assert.Equal(["host2"], model.RunsOn);
     }
 }

@@ -17,7 +17,7 @@ public sealed class SavedMemoryTests
         await a.DoAsync($"spm snapshot create db --name old; virsh dumpxml vm --inactive >{pool.Folder}/vm.xml");
         await SaveAsync(a);
         await b.DoAsync($"spm libvirt setup; virsh define {pool.Folder}/vm.xml");
-        await b.RefusedAsync("virsh start vm", Saved, "'spm guest discard-memory vm --on hosta'");
+        await b.RefusedAsync("virsh start vm", Saved, "'virsh managedsave-remove vm'");
         await b.DoAsync("virsh undefine vm");
         await ResumeAsync(a);
 
@@ -27,7 +27,7 @@ public sealed class SavedMemoryTests
         string[] commands =
         [
             "guest start vm", "disk resize db +1M", "disk compact db", "snapshot revert db old --yes", "snapshot delete --guest vm new",
-            "volume activate db",
+            "volume activate db", "disk delete db --yes",
         ];
         foreach (var command in commands)
         {
@@ -44,6 +44,11 @@ public sealed class SavedMemoryTests
             Assert.Contains(GuestRequest.SavedMemory, await b.DoAsync($"{call} http://localhost/v1/{route}"));
         }
         await ResumeAsync(a);
+
+        await a.WatchesAsync();
+        await a.DoAsync($"virsh save vm {pool.Folder}/vm.memory");
+        await a.RefusedAsync("virsh start vm", "'virsh restore FILE'");
+        await a.DoAsync($"virsh restore {pool.Folder}/vm.memory");
 
         await SaveAsync(a);
         await b.DoAsync("spm guest discard-memory vm; spm disk resize db +1M");
