@@ -100,6 +100,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     /// <returns>Whether it is a restart.</returns>
     public async Task<bool> CheckStartAsync(Guid guest, bool isAutostart)
     {
+        runs.CloseArrival(guest);
         var isRestart = RestartNote.Read(folder, guest) is not null;
         if (isRestart || isAutostart)
         {

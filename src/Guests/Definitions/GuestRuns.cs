@@ -288,6 +288,15 @@ sealed class GuestRuns(
         }
     }
 
+    /// <summary>H30: a start that fails after attaching other disks must not end the run that a failed migration had joined.</summary>
+    public void CloseArrival(Guid guest)
+    {
+        if (Read(guest) is { Phase: RunPhase.Arriving })
+        {
+            Close(guest);
+        }
+    }
+
     public void Close(Guid guest)
     {
         changes.Forget(guest);
