@@ -230,7 +230,8 @@ sealed class VolumeCreation(
     {
         var group = term.Volumes.Group;
         var free = term.Domain.Devices.FreeExtents(group);
-        if ((SpaceRules.Refuse(new VolumeGroupDraft(group), wanted.Name, extents, use) ?? (extents > free ? new EditOutcome.NoSpace(extents, free) : null)) is { } none)
+        var refused = SpaceRules.Refuse(new VolumeGroupDraft(group), wanted.Name, extents, use);
+        if ((refused ?? (extents > free ? new EditOutcome.NoSpace(extents, free) : null)) is { } none)
         {
             throw PoolRefusals.Of(new PoolResult.Refused(none), $"volume {wanted.Name} was not created", group);
         }
