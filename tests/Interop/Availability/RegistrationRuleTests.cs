@@ -37,7 +37,7 @@ public sealed class RegistrationRuleTests
         var (a, b) = (rack.A, rack.B);
         var guest = await CountingGuest.CreateAsync(rack, loader: CountingGuest.SeaBios);
         await a.DoAsync("virsh managedsave vm");
-        await b.RefusedAsync("spm disk move vm-disk --to-domain next", "saved on 'hosta'", "virsh start vm");
+        await b.RefusedAsync("spm disk move vm-disk --to-domain next", "saved on 'hosta'", "'spm guest discard-memory vm'");
         await a.DoAsync("virsh start vm");
         await guest.RunsOnAsync(a);
         await a.DoAsync("spm disk move vm-disk --to-domain next");

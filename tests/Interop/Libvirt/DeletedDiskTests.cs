@@ -113,8 +113,8 @@ public sealed class DeletedDiskTests
             """);
         await pool.A.WatchesAsync(disks: 1);
 
-        await pool.A.DoAsync("""
-            spm disk snapshot trial first; virsh managedsave vm; spm disk delete trial --yes
+        await pool.A.DoAsync($"""
+            spm disk snapshot trial first; virsh managedsave vm; {IdleGuest.Unnoticed("spm disk delete trial --yes")}
             record=/var/lib/spm/saved/$(virsh domuuid vm); rm $record.json; touch $record.unchanged
             """);
 

@@ -56,6 +56,8 @@ public sealed class GuestImportTests
             virsh save vm /run/guest/memory; {Verify("vm-vda@saved", 1, 2, 4, 5, 0)}
             """));
 
+        await b.RefusedAsync("spm volume attach vm-vdb", "'spm guest discard-memory vm'");
+        await b.DoAsync("spm guest discard-memory vm");
         await b.DoAsync("qemu-io -f qcow2 -c 'write 9M 4k' $(spm volume attach vm-vdb); spm volume detach vm-vdb");
         await a.RefusedAsync("virsh restore /run/guest/memory", "the disk 'vm-vdb' was", "touch /var/lib/spm/saved/");
         await a.DoAsync("touch /var/lib/spm/saved/$(virsh domuuid vm).unchanged; virsh restore /run/guest/memory");
@@ -63,7 +65,7 @@ public sealed class GuestImportTests
         await a.DoAsync("virsh managedsave vm");
         await a.RefusedAsync("virsh restore /run/guest/memory", "was started since");
 
-        await a.DoAsync("spm snapshot revert vm-vda live --yes");
+        await a.DoAsync(IdleGuest.Unnoticed("spm snapshot revert vm-vda live --yes"));
         await a.RefusedAsync("virsh start vm", "the disk 'vm-vda' was", "virsh start vm --force-boot");
         await a.DoAsync("spm guest attach vm vm-vda; virsh start vm --force-boot");
     }

@@ -6,6 +6,10 @@ static class IdleGuest
     public const string Install = "virt-install --memory 32 --osinfo generic --virt-type qemu --machine pc --import --noautoconsole "
         + "--nonetworks --graphics none --console none --controller usb,model=none";
 
+    /// <summary>Runs commands while the node cannot see the managed save, as if they were typed while its host was away.</summary>
+    public static string Unnoticed(string commands) =>
+        $"save=/var/lib/libvirt/qemu/save/vm.save; mv $save $save.hidden; {commands}; mv $save.hidden $save";
+
     /// <summary>A command that fills one MiB of a virtio disk with a byte.</summary>
     public static string Write(int disk, int mebibyte, int value) => $"""
         for io in 'write -P {value} {mebibyte}M 1M' flush; do

@@ -33,7 +33,8 @@ public sealed class LocalDiskBackupTests
         await Task.WhenAll(a.StartAsync(1, fast), pool.B.StartAsync(2));
         await a.DoAsync($"""
             spm disk create first 16M --domain main; spm volume create second --size 16M --domain next
-            echo "<domain type='qemu'><name>vm</name><memory unit='MiB'>32</memory><os><type machine='pc'>hvm</type></os></domain>" >/run/xml
+            echo "<domain type='qemu'><name>vm</name><memory unit='MiB'>32</memory>
+            <os><type machine='pc'>hvm</type></os></domain>" >/run/xml
             virsh define /run/xml; spm guest attach vm first
             spm volume activate second --domain next --print libvirt | sed 's/vd[a-z]/vdb/' | virsh attach-device vm /dev/stdin --config
             virsh start vm

@@ -130,19 +130,20 @@ public sealed class SnapshotDriveTests
         var state = await pool.A.DoAsync("spm disk snapshot maps monday; virsh start vm; virsh domstate vm --reason");
         Assert.Contains("running (restored)", state);
 
-        state = await pool.A.DoAsync("""
-            virsh managedsave vm; spm snapshot revert maps monday --yes; virsh start vm; virsh domstate vm --reason
+        state = await pool.A.DoAsync($"""
+            virsh managedsave vm; {IdleGuest.Unnoticed("spm snapshot revert maps monday --yes")}; virsh start vm; virsh domstate vm --reason
             """);
         Assert.Contains("running (restored)", state);
 
-        await pool.A.DoAsync("virsh managedsave vm; spm disk resize maps 32M");
+        await pool.A.DoAsync($"virsh managedsave vm; {IdleGuest.Unnoticed("spm disk resize maps 32M")}");
         await pool.A.RefusedAsync("virsh start vm", "virsh start vm --force-boot");
 
         var waived = "touch /var/lib/spm/saved/$(virsh domuuid vm).unchanged; virsh start vm; virsh domstate vm --reason";
         Assert.Contains("running (restored)", await pool.A.DoAsync(waived));
 
         // An NBD element names the volume that the merge deletes.
-        await pool.A.DoAsync("virsh managedsave vm; spm snapshot delete maps monday; spm disk resize maps 48M; spm volume template maps");
+        await pool.A.DoAsync("virsh managedsave vm");
+        await pool.A.DoAsync(IdleGuest.Unnoticed("spm snapshot delete maps monday; spm disk resize maps 48M; spm volume template maps"));
         await pool.A.RefusedAsync("virsh start vm", "'maps' was reverted, resized");
         Assert.Contains("running (restored)", await pool.A.DoAsync(waived));
     }
@@ -156,7 +157,7 @@ public sealed class SnapshotDriveTests
         await pool.A.DoAsync($"""
             spm disk create db 16M; spm disk snapshot db monday; spm volume create --parent db@monday --alias trial
             {IdleGuest.Install} --name vm --disk none; virsh destroy vm
-            spm guest attach vm trial {mode}; virsh start vm; virsh managedsave vm; spm disk delete trial --yes
+            spm guest attach vm trial {mode}; virsh start vm; virsh managedsave vm; {IdleGuest.Unnoticed("spm disk delete trial --yes")}
             """);
 
         await pool.A.RefusedAsync("virsh start vm", "vda was moved, replaced or deleted");
