@@ -57,7 +57,7 @@ public sealed class RegistrationRuleTests
         Assert.Equal("", await b.DoAsync("spm guest start vm 2>&1 >/dev/null; virsh -q destroy vm"));
         await b.RefusedAsync("spm domain detach main --home next", "spm volume move vm.guest --to-domain");
         await b.DoAsync("spm volume move vm.guest --to-domain next; spm backup create other --auto --to $RACK/backup");
-        await b.RefusedAsync("spm guest restore $RACK/backup vm", "'virsh undefine vm --keep-nvram --keep-tpm ");
+        await b.RefusedAsync("spm guest restore $RACK/backup vm", "--in-place");
         await b.DoAsync("spm guest unregister vm; virsh undefine vm --keep-nvram --keep-tpm");
         await b.DoAsync("spm guest restore $RACK/backup vm; virsh start vm");
     }
