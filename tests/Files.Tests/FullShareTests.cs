@@ -113,9 +113,15 @@ public sealed class FullShareTests : IDisposable
             await importing.WaitAsync(Hang.Limit);
         }
         var preallocated = new CreateVolumeRequest($"{Guid.NewGuid()}", null, 8 * MiB, "raw", null, Preallocate: true);
+        var free = (await spm.Domain.Share.SpaceAsync()).FreeBytes - (MiB / 2);
 
         Assert.Contains("--reserve 1M", (await Assert.ThrowsAsync<Refusal>(ImportAsync)).Message, StringComparison.Ordinal);
-        await spm.Term.WhenTidyAsync();
+        // The refusal does not wait until the file system has freed what the import had written.
+        using var limit = new CancellationTokenSource(Hang.Limit);
+        while ((await spm.Domain.Share.SpaceAsync()).FreeBytes < free)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(20), limit.Token);
+        }
         var refused = await Assert.ThrowsAsync<Refusal>(() => spm.AskAsync(preallocated));
         Assert.Contains("--reserve 1M", refused.Message, StringComparison.Ordinal);
 
