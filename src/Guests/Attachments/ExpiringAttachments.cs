@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
@@ -25,12 +26,30 @@ sealed class ExpiringAttachments(AttachmentService disks)
             {
                 idle[one] = since;
             }
-            else if (IdleAttachments.HasNoListener(one.Guest))
+            else if (HasNoListener(one.Guest))
             {
                 await disks.ExpireAsync(one);
             }
         }
         idleSince = idle;
         await host.PauseAsync(Interval);
+    }
+
+    public static bool HasNoListener(string qmp)
+    {
+        if (!File.Exists(qmp))
+        {
+            return true;
+        }
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
+        try
+        {
+            socket.Connect(new UnixDomainSocketEndPoint(qmp));
+            return false;
+        }
+        catch (SocketException failed)
+        {
+            return failed.SocketErrorCode == SocketError.ConnectionRefused;
+        }
     }
 }

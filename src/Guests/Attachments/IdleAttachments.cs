@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
 
@@ -58,23 +57,5 @@ sealed class IdleAttachments(AttachmentService disks, LibvirtGuests libvirt, Fun
     }
 
     /// <summary>Requires an earlier QMP session, because a guest that was never connected may be about to start.</summary>
-    bool HasExited(string qmp) => host.Guests.At(qmp).Watch is { State.Sessions: > 0 } && HasNoListener(qmp);
-
-    public static bool HasNoListener(string qmp)
-    {
-        if (!File.Exists(qmp))
-        {
-            return true;
-        }
-        using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
-        try
-        {
-            socket.Connect(new UnixDomainSocketEndPoint(qmp));
-            return false;
-        }
-        catch (SocketException failed)
-        {
-            return failed.SocketErrorCode == SocketError.ConnectionRefused;
-        }
-    }
+    bool HasExited(string qmp) => host.Guests.At(qmp).Watch is { State.Sessions: > 0 } && ExpiringAttachments.HasNoListener(qmp);
 }

@@ -9,7 +9,7 @@ namespace OvirtSpm.Guests.Control;
 sealed class GuestShutdown(
     LiveHost host, DefinitionStore store, DiskSources sources, HostSilence silence, RestartHost machine, GuestFolder folder)
 {
-    public static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+    static readonly TimeSpan Limit = GuestWarnings.ShutdownTime;
 
     /// <summary>A guest that is still booting ignores its power button, so the button is pressed again.</summary>
     static readonly TimeSpan PressEvery = TimeSpan.FromSeconds(20);

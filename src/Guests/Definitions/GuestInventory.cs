@@ -91,7 +91,7 @@ sealed class GuestInventory(
             Add(domain, user => user with
             {
                 IsRegistered = true, IsStoredHere = user.IsStoredHere || at < own.Count, Host = user.Host ?? last,
-                SavedOn = memory is SavedMemory.Managed or SavedMemory.OwnFile ? last : null,
+                SavedOn = memory is MemoryState.Managed or MemoryState.OwnFile ? last : null,
             });
         }
         foreach (var (domain, state) in LibvirtFiles.Read(folder.Root))

@@ -50,7 +50,7 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>H32: the file or device on the last host that has data of the guest which the pool lacks.</summary>
     public string? Outside { get; init; }
 
-    /// <summary>G7: where the last host has the guest's saved memory; see <see cref="SavedMemory"/>.</summary>
+    /// <summary>G7: where the last host has the guest's saved memory; see <see cref="MemoryState"/>.</summary>
     public string? Memory { get; init; }
 
     /// <summary>The host that has yet to delete discarded memory. Unlike <see cref="Memory"/>, this outlasts a run elsewhere.</summary>
@@ -98,7 +98,7 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>Whether the guest should run.</summary>
     public bool IsWanted() => !IsStopWanted && (IsRunning || Down is not null);
 
-    public bool IsSaved() => !IsRunning && (Memory is SavedMemory.Managed or SavedMemory.OwnFile || Down == DownCause.Saved);
+    public bool IsSaved() => !IsRunning && (Memory is MemoryState.Managed or MemoryState.OwnFile || Down == DownCause.Saved);
 
     /// <summary>H25: a start by the pool would follow a failure, which the guest may have caused.</summary>
     public bool NeedsAttempt() => IsRunning || Down == DownCause.Crashed;

@@ -1,16 +1,11 @@
 using OvirtSpm.Guests.Live;
+using static OvirtSpm.Guests.Definitions.MemoryState;
 
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>G7: keeps in a guest's record whether its host has saved memory, and discards that memory when a user says so.</summary>
 sealed class SavedMemory(LiveHost host, DefinitionStore store, GuestFolder folder)
 {
-    /// <summary>The values of <see cref="GuestRecord.Memory"/> after <c>virsh managedsave</c> and <c>virsh save</c>.</summary>
-    public const string Managed = "managed", OwnFile = "file";
-
-    /// <summary>A user has given the memory up. A host that was away then deletes it on its return.</summary>
-    public const string Discarded = "discarded";
-
     static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(10);
 
     string Self => host.Membership.Identity.Name;

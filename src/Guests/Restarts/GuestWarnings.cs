@@ -5,6 +5,8 @@ namespace OvirtSpm.Guests.Restarts;
 /// <summary>Words the problem of each guest that is not as it is wanted, with its remedy.</summary>
 static class GuestWarnings
 {
+    public static readonly TimeSpan ShutdownTime = TimeSpan.FromMinutes(2);
+
     /// <summary>A host that has just joined answers, and saves the end that it has noted, within this time.</summary>
     static readonly TimeSpan AnswerTime = TimeSpan.FromMinutes(1);
 
@@ -19,7 +21,7 @@ static class GuestWarnings
         };
         if (standing.State == Standing.Stopping)
         {
-            return guest.DownFor < GuestShutdown.Limit ? null : warning with
+            return guest.DownFor < ShutdownTime ? null : warning with
             {
                 Level = WarningReply.Care, Code = ProblemCode.Guest,
                 Text = $"{opening}. Cut its power with 'spm guest stop {word} --force', or cancel the stop with "

@@ -108,7 +108,7 @@ sealed class RestartTarget(
         {
             return new(RestartOutcome.Waits, $"'{Self}' is shutting down, and starts it again after its boot");
         }
-        if (guest.Valid.Memory == SavedMemory.OwnFile)
+        if (guest.Valid.Memory == MemoryState.OwnFile)
         {
             return new(RestartOutcome.Waits, $"it is saved in a file. Resume it with 'virsh restore FILE' on '{request.Host}', or discard "
                 + $"its memory with {Advice.DiscardMemory(guest.Name)}");
