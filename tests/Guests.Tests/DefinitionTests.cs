@@ -1,8 +1,9 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
 using OvirtSpm.VolumeOps;

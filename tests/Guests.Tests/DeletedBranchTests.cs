@@ -1,10 +1,10 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Saves;
 using OvirtSpm.Guests.Tests.Model;
-using OvirtSpm.Guests.Upgrades;
 using static OvirtSpm.Guests.Tests.TestVolumes;
 
 namespace OvirtSpm.Guests.Tests;

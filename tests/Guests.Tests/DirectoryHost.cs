@@ -4,6 +4,7 @@ using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Files.Tests;
 using OvirtSpm.Formats.Sizes;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Node.Hosting;

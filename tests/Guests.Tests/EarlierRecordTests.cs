@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Saves;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;
-using OvirtSpm.Guests.Upgrades;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Spm;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Attachments;
 using static OvirtSpm.Guests.Tests.TestVolumes;
 
 namespace OvirtSpm.Guests.Tests;

@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;
 
 namespace OvirtSpm.Guests.Tests;

@@ -1,6 +1,6 @@
 using System.Formats.Tar;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Guests.Tests;

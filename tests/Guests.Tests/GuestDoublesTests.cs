@@ -1,5 +1,7 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Tests;
 

@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.Model.GuestSite;
 

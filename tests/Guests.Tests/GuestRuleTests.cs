@@ -1,7 +1,9 @@
 using System.Text;
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.Model.GuestSite;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Libvirt;
 
 namespace OvirtSpm.Guests.Tests;

@@ -1,6 +1,6 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;
 
 namespace OvirtSpm.Guests.Tests;

@@ -1,7 +1,6 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Saves;
 using OvirtSpm.Guests.Tests.Model;
 using OvirtSpm.Monitor.Guests;
 

@@ -1,6 +1,6 @@
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Guests.Tests;
 

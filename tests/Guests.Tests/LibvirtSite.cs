@@ -1,6 +1,6 @@
 using OvirtSpm.Api.Http;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Tests.Model;
 
 namespace OvirtSpm.Guests.Tests;

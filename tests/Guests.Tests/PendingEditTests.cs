@@ -1,7 +1,8 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.Model.GuestSite;
 

@@ -1,6 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.References;
 using static OvirtSpm.Guests.Tests.LibvirtSite;

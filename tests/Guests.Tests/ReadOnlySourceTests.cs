@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.TestVolumes;

@@ -1,6 +1,7 @@
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Formats.Volume;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Storage.Block.Domain;
 using OvirtSpm.Storage.Block.Hosting;
 using OvirtSpm.Storage.Block.Spm;

@@ -1,7 +1,6 @@
 using OvirtSpm.Api.Http;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Tests.Model;
 using OvirtSpm.Health;
 using OvirtSpm.Linux;

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Tests;

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Tests;
 

@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.Formats.Volume;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Tests.Model;
 

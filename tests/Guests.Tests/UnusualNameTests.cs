@@ -1,5 +1,5 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Tests.Model;
 using static OvirtSpm.Guests.Tests.Model.GuestSite;
 

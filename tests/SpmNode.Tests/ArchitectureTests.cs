@@ -43,8 +43,9 @@ public partial class ArchitectureTests
     /// What the simulation runs without the protection of src/BannedSymbols.txt.
     static readonly string[] SimulatedFolders =
     [
-        "src/Node/Roles/", "src/Node/Hosting/HostNode.cs", "src/Guests/GuestService.cs", "src/Guests/GuestPauses.cs",
-        "src/Guests/GrowthRefusals.cs", "src/Guests/ResumeBehaviors.cs", "src/Guests/WaitingGuests.cs", "src/DataPath/VolumeLease.cs",
+        "src/Node/Roles/", "src/Node/Hosting/HostNode.cs", "src/Guests/Watches/GuestService.cs", "src/Guests/Watches/GuestPauses.cs",
+        "src/Guests/Watches/GrowthRefusals.cs", "src/Guests/Watches/ResumeBehaviors.cs", "src/Guests/Watches/WaitingGuests.cs",
+        "src/DataPath/VolumeLease.cs",
         "src/Node/Hosting/LeaderState.cs", "src/Storage/Block/Activation/Volume", "src/Storage/Block/Activation/ExclusiveLeases.cs",
         "src/Storage/Block/Activation/ActiveVolumes.cs", "src/Storage/Block/Activation/SegmentLoader.cs",
         "src/Storage/Block/Hosting/VolumeGrowth.cs", "src/Storage/Block/Hosting/StorageProbe.cs", "src/Storage/Files/Hosting/FileProbe.cs",
@@ -92,6 +93,8 @@ public partial class ArchitectureTests
     /// <param name="folders">From the bottom up.</param>
     [Theory]
     [InlineData("Api", "Web Http Client Tasks Channels")]
+    [InlineData("Guests",
+        "References Records Watches Host Live Attachments Store Saves Runs Definitions Restarts Control Requests Libvirt")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
     [InlineData("Workflows", "Context Domains Disks Backups WholeGuests Imports Hosts Ovirt")]
@@ -128,7 +131,7 @@ public partial class ArchitectureTests
 
     [Fact]
     public void Only_the_adapters_of_a_node_run_virsh() => AssertNone(
-        Except(SourceFiles("src/Guests"), ["src/Guests/Libvirt/Virsh", "src/Guests/Live/VirshControl.cs"])
+        Except(SourceFiles("src/Guests"), ["src/Guests/Host/Virsh", "src/Guests/Restarts/Virsh", "src/Guests/Live/VirshControl.cs"])
             .Where(file => file.Lines.Any(line => line.Text.Contains("Virsh.", StringComparison.Ordinal))).Select(file => file.Path),
         "Use ILibvirtDomains, so that the default tier can test it.");
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.SpmNode.Tests;
 

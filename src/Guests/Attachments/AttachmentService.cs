@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
 using OvirtSpm.Leases;

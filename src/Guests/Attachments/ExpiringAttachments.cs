@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;

@@ -1,5 +1,6 @@
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

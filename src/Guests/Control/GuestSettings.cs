@@ -1,5 +1,7 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Control;

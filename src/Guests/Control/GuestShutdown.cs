@@ -1,7 +1,8 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

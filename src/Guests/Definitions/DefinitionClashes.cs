@@ -1,4 +1,6 @@
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

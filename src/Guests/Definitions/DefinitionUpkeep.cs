@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Upgrades;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

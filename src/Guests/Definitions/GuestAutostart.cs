@@ -1,5 +1,8 @@
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

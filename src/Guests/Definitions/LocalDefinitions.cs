@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,5 +1,6 @@
-using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

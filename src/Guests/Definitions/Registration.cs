@@ -1,5 +1,9 @@
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,6 +1,9 @@
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,6 +1,8 @@
 using System.Xml;
 using System.Xml.Linq;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;

@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Libvirt;

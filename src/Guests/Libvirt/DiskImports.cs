@@ -1,5 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
 

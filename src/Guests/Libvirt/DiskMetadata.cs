@@ -1,3 +1,5 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
 

@@ -1,8 +1,10 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Requests;
 
 namespace OvirtSpm.Guests.Libvirt;
 

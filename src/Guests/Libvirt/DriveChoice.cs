@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;

@@ -1,7 +1,9 @@
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Requests;
+using OvirtSpm.Guests.Saves;
 
 namespace OvirtSpm.Guests.Libvirt;
 

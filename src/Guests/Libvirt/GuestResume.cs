@@ -1,4 +1,6 @@
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Saves;
 
 namespace OvirtSpm.Guests.Libvirt;
 

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Libvirt;
 

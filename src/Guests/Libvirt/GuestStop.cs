@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Requests;
+using OvirtSpm.Guests.Saves;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;

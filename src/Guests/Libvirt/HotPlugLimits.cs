@@ -1,4 +1,5 @@
 using System.Xml.Linq;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Libvirt;
 

@@ -1,6 +1,7 @@
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Upgrades;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Requests;
+using OvirtSpm.Guests.Saves;
 
 namespace OvirtSpm.Guests.Libvirt;
 

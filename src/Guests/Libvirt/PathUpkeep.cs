@@ -1,8 +1,9 @@
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Upgrades;
+using OvirtSpm.Guests.Requests;
+using OvirtSpm.Guests.Saves;
 
 namespace OvirtSpm.Guests.Libvirt;
 

@@ -1,7 +1,8 @@
 using System.Xml.Linq;
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;

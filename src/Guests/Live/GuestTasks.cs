@@ -1,5 +1,5 @@
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live.Flows;
 using OvirtSpm.VolumeOps.Hooks;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Guests.Live;
 

@@ -1,5 +1,4 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
 

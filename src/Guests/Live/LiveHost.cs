@@ -1,9 +1,8 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
-using OvirtSpm.Guests.Upgrades;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.VolumeOps.Hooks;
 
 namespace OvirtSpm.Guests.Live;

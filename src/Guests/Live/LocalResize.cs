@@ -1,3 +1,5 @@
+using OvirtSpm.Guests.Watches;
+
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>Notifies QEMU after a running guest's volume on local storage has been resized.</summary>

@@ -1,4 +1,3 @@
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>R46: polls the free space for a block job whose writes the SPM cannot refuse.</summary>

@@ -1,6 +1,5 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Live;
 

@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;
 

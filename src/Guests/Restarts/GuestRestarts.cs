@@ -1,6 +1,8 @@
 using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Control;
+using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Restarts;
 
@@ -53,7 +53,7 @@ static class GuestWarnings
     {
         var word = Shell.Guest(guest.Name, guest.Guest);
         var start = guest.Outside is { } drive
-            ? $"Its newest data is not in the pool, but in {drive}. {Definitions.OutsideData.Advice(guest.Name, guest.Host, drive)}"
+            ? $"Its newest data is not in the pool, but in {drive}. {OutsideData.Advice(guest.Name, guest.Host, drive)}"
             : $"Start it with 'spm guest start {word}'";
         return $"{start}. If it should stay off, run 'spm guest stop {word}'";
     }

@@ -1,4 +1,3 @@
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Restarts;

@@ -1,5 +1,5 @@
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;
 

@@ -1,6 +1,7 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;
 

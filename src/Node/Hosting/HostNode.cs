@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Node.Auth;
 using OvirtSpm.Node.Roles;
 using OvirtSpm.VolumeOps;

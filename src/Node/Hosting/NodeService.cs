@@ -1,6 +1,6 @@
 using OvirtSpm.Api.Channels;
 using OvirtSpm.Api.Tasks;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Copies;

@@ -1,5 +1,5 @@
 using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.VolumeOps;
 

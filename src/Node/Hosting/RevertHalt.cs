@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Qmp;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Guests;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Node.Metrics;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Node.Startup;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.GuestCommands;
 

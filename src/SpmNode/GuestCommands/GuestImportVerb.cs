@@ -1,6 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Imports;
 

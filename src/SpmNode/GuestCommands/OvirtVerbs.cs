@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;

@@ -1,5 +1,6 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Linux.Libvirt;
 using static OvirtSpm.Contracts.Finding;

@@ -1,4 +1,6 @@
 using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Backups;
 

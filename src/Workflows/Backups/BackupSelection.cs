@@ -1,5 +1,5 @@
 using System.IO.Enumeration;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Workflows.Backups;
 

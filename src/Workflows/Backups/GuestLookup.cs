@@ -1,5 +1,5 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Workflows.Backups;
 

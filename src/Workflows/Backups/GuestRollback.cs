@@ -1,4 +1,5 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Backups;
 

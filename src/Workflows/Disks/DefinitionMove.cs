@@ -29,7 +29,7 @@ static class DefinitionMove
         }
         if (own?.State != DefinitionReply.Moving && there is { State: not (DefinitionReply.Moving or DefinitionReply.Damaged) })
         {
-            throw Guests.Definitions.GuestDoubles.SeveralRecords(there.Name);
+            throw Guests.Runs.GuestDoubles.SeveralRecords(there.Name);
         }
         var record = await inSource.LeaveAsync(guest);
         try

@@ -1,5 +1,5 @@
 using OvirtSpm.Api.Http;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Workflows.Domains;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Hosts;

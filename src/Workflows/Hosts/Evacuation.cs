@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Workflows.Domains;
 

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Workflows.Hosts;
 

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Imports;

@@ -1,8 +1,8 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Libvirt;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Workflows.Ovirt;

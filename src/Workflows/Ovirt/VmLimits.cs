@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Ovirt;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Workflows.Ovirt;
 

@@ -1,4 +1,5 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.Formats.Sizes;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor;
 using OvirtSpm.Monitor.Qmp;
 using OvirtSpm.Tests.Doubles;

@@ -7,7 +7,7 @@ using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Leases;
 using OvirtSpm.Linux.Maps;
 using OvirtSpm.Monitor;

@@ -1,6 +1,7 @@
 using System.Text;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Tests.Model;
 

@@ -1,5 +1,6 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Node.Hosting;
 

@@ -1,6 +1,7 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;
 
 namespace OvirtSpm.Guests.Tests.Restarts;

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Tests.Model;
 
 namespace OvirtSpm.Guests.Tests.Restarts;

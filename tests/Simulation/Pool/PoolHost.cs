@@ -6,7 +6,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.DataPath;
 using OvirtSpm.Formats.Sizes;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Leases;
 using OvirtSpm.Monitor;
 using OvirtSpm.Node.Hosting;

@@ -3,6 +3,7 @@ using System.Text;
 using OvirtSpm.Contracts;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Linux;
 using OvirtSpm.Tests.Doubles;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.SpmNode.Tests.Events;
 using OvirtSpm.Tests.Doubles;
 

@@ -1,6 +1,6 @@
 using OvirtSpm.Api.Tests;
 using OvirtSpm.Contracts;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.SpmNode.Tests.Events;

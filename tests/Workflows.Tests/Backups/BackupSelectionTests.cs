@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Workflows.Backups;
 using static OvirtSpm.Workflows.Tests.Backups.Samples;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Workflows.Tests.Backups;

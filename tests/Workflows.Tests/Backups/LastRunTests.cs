@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Workflows.Tests.Backups;

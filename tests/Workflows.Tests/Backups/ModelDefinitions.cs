@@ -1,7 +1,8 @@
 using OvirtSpm.Api.Http;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.References;
+using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Tests.Backups;
 

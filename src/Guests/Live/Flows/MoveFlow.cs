@@ -1,4 +1,3 @@
-
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>Copies the snapshots of a disk to another domain and mirrors its top. The other node runs on the same host.</summary>

@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Storage.Block.Activation;
 
 namespace OvirtSpm.Storage.Block.Hosting;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Domain.Encryption;

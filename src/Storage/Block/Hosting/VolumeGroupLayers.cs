@@ -1,7 +1,7 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.VolumeOps.Live;
 

@@ -1,5 +1,5 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Libvirt;

@@ -1,5 +1,5 @@
 using OvirtSpm.Api.Client;
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Monitor.Watermark;
 using OvirtSpm.Storage.Block.Activation;
 using OvirtSpm.Storage.Block.Activation.Mapped.Tail;

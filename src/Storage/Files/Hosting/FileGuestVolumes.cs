@@ -1,4 +1,4 @@
-using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Storage.Files.Hosting;
 

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.DataPath;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Node.Hosting;
 
 namespace OvirtSpm.Storage.Files.Hosting;

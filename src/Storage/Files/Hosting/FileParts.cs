@@ -1,4 +1,4 @@
-using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Linux;
 using OvirtSpm.Linux.Libvirt;
 using OvirtSpm.Monitor;

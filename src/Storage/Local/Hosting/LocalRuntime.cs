@@ -3,6 +3,7 @@ using OvirtSpm.Api.Client;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests;
+using OvirtSpm.Guests.Watches;
 using OvirtSpm.Health;
 using OvirtSpm.Linux;
 using OvirtSpm.Monitor;

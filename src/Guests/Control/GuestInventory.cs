@@ -1,0 +1,134 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Definitions;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
+
+namespace OvirtSpm.Guests.Control;
+
+/// <summary>Lists guests, for users and for backups.</summary>
+sealed class GuestInventory(
+    LiveHost host, DefinitionStore store, DiskSources sources, OtherDomains others, HostSilence silence, GuestFolder folder)
+{
+    /// <summary>Less than other hosts wait for this one's answer.</summary>
+    static readonly TimeSpan RecordsTimeout = TimeSpan.FromSeconds(3);
+
+    public async Task<IReadOnlyList<DefinitionReply>> ListAsync()
+    {
+        if (await store.ReadAllAsync(await host.Volumes.ReadAsync()) is not [_, ..] guests)
+        {
+            return [];
+        }
+        var site = await silence.SiteOfAsync(await WantedGuest.AmongAsync(guests, host.Node()));
+        var standings = site.Guests.ToLookup(guest => guest.Guest, guest => GuestStanding.Of(guest, site));
+        return [.. guests.OrderBy(guest => guest.Name, StringComparer.Ordinal).Select(guest => Describe(guest, standings[guest.Uuid]))];
+    }
+
+    /// <summary>Like the list, but reads no other guest's record.</summary>
+    public async Task<DefinitionReply> DescribeAsync(RegisteredGuest guest)
+    {
+        var site = await silence.SiteOfAsync(await WantedGuest.AmongAsync([guest], host.Node()));
+        return Describe(guest, site.Guests.Select(wanted => GuestStanding.Of(wanted, site)));
+    }
+
+    static DefinitionReply Describe(RegisteredGuest guest, IEnumerable<GuestStanding> standings)
+    {
+        if (guest.Record is not { IsMoving: false } || standings.FirstOrDefault() is not { } standing)
+        {
+            return guest.Describe();
+        }
+        var state = standing.State switch
+        {
+            _ when guest.Record.IsSaved() => DefinitionReply.Saved,
+            Standing.Running => DefinitionReply.Running,
+            Standing.Stopped => DefinitionReply.Stopped,
+            Standing.Stopping => DefinitionReply.Stopping,
+            _ => DefinitionReply.Interrupted,
+        };
+        return guest.Describe() with { State = state, Reason = standing.What is "" ? null : $"it {standing.What}" };
+    }
+
+    /// <summary>H15: the guests that have a disk or their record in this domain, from all records and from this host's libvirt.</summary>
+    public async Task<List<GuestUserReply>> UsersAsync() => await UsersAsync(await host.Volumes.ReadAsync());
+
+    /// <summary>This domain's records, without their firmware state.</summary>
+    public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
+    {
+        var guests = await store.ReadAllAsync(all ?? await host.Volumes.ReadAsync());
+        var records = guests.Select(guest => guest.Record).OfType<GuestRecord>();
+        return [.. records.Select(one => new StoredGuestReply(Marked(one), one.Host, SavedMemory.Of(one)))];
+
+        static string Marked(GuestRecord record) =>
+            $"{PortableXml.Edit(DomainXml.Parse(record.Xml), copy => PortableXml.SetRevision(copy, record.Revision)).Root}";
+    }
+
+    async Task<List<GuestUserReply>> UsersAsync(IReadOnlyList<VolumeInfo> all)
+    {
+        var (map, users) = (DiskMap.Of(all), new Dictionary<Guid, GuestUserReply>());
+        void Add(DomainXml domain, Func<GuestUserReply, GuestUserReply> change)
+        {
+            var user = users.GetValueOrDefault(domain.Uuid) ?? new GuestUserReply(domain.Name, domain.Uuid, []);
+            if (domain.Root.Element("genid") is not null)
+            {
+                user = user with { HasGenerationId = true };
+            }
+            var used = sources.UsedBy(domain, map).ToList();
+            var writable = domain.Disks.Where(disk => disk is { ReadOnly: false, Layers: not [] }).Select(disk => disk.Target);
+            if (writable.Except(used.Select(disk => disk.Target)).ToList() is [_, ..] local)
+            {
+                user = user with { LocalDisks = [.. local.Union(user.LocalDisks ?? [])] };
+            }
+            users[domain.Uuid] = change(user with { Disks = [.. user.Disks.Union(used)] });
+        }
+
+        Dictionary<Guid, DomainXml> registered = [];
+        Dictionary<Guid, string?> memories = [];
+        var self = host.Membership.Identity.Name;
+        var own = await RecordsAsync(all);
+        foreach (var (at, (xml, last, memory)) in own.Concat(await OtherRecordsAsync()).Index())
+        {
+            var domain = DomainXml.Parse(xml);
+            registered.TryAdd(domain.Uuid, domain);
+            memories.TryAdd(domain.Uuid, (last ?? self) == self ? memory : null);
+            Add(domain, user => user with
+            {
+                IsRegistered = true, IsStoredHere = user.IsStoredHere || at < own.Count, Host = user.Host ?? last,
+                SavedOn = memory is MemoryState.Managed or MemoryState.OwnFile ? last : null,
+            });
+        }
+        foreach (var (domain, state) in LibvirtFiles.Read(folder.Root))
+        {
+            if (PortableXml.RevisionOf(domain) is var revision and not DefinitionGate.ScratchRevision)
+            {
+                // H8: the pool's definition replaces an outdated one before the next start.
+                var isOutdated = state == GuestUserReply.Defined && revision is not null
+                    && registered.TryGetValue(domain.Uuid, out var current) && !PortableXml.HasRevision(current, revision);
+                Add(isOutdated ? domain with { Disks = [] } : domain, user => user with
+                {
+                    Libvirt = SavedMemory.StateWith(state, memories.GetValueOrDefault(domain.Uuid)),
+                    HasTpm = FirmwareFiles.Of(domain, folder.Root).Tpm is { } tpm ? Directory.Exists(tpm) : user.HasTpm,
+                });
+            }
+        }
+        return
+        [
+            .. users.Values.Where(user => user.IsStoredHere || user.Disks.Any(disk => disk.Volume is not null))
+                .OrderBy(user => user.Name, StringComparer.Ordinal),
+        ];
+    }
+
+    /// <summary>The published files stand in for a domain that hangs.</summary>
+    async Task<List<StoredGuestReply>> OtherRecordsAsync()
+    {
+        var (replies, hasSilence) = await others.AskAllAsync(node => node.RecordsAsync(), RecordsTimeout);
+        var records = replies.SelectMany(reply => reply).ToList();
+        if (hasSilence)
+        {
+            records.AddRange(LibvirtFiles.In(folder.Location, "*.xml").Select(domain => new StoredGuestReply($"{domain.Root}", null)));
+        }
+        return records;
+    }
+}

@@ -1,0 +1,29 @@
+using OvirtSpm.Linux.Processes;
+
+namespace OvirtSpm.Guests.Host;
+
+/// <summary>Gives libvirt's QEMU access to paths for which libvirt does not, such as NBD sockets and a backup's scratch file.</summary>
+/// <param name="guestGroup">The node's --guest-group; if null, the group that distributions run QEMU as (libvirt-qemu or qemu).</param>
+sealed class QemuAccess(string? guestGroup)
+{
+    public void Admit(DiskLayer layer)
+    {
+        if (layer.IsDevice || (guestGroup ?? Array.Find(["libvirt-qemu", "qemu"], name => Groups.Find(name) is not null)) is not { } known)
+        {
+            return;
+        }
+        try
+        {
+            var group = new SocketGroup(known, "--guest-group");
+            group.AdmitTo(layer.Path);
+            if (!layer.IsFile)
+            {
+                group.AdmitThrough(Path.GetDirectoryName(layer.Path)!);
+            }
+        }
+        catch (UnauthorizedAccessException)
+        {
+            // The node is not root, or an NFS server maps it to another user. QEMU reports it if it lacks access.
+        }
+    }
+}

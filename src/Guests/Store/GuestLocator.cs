@@ -1,0 +1,36 @@
+using OvirtSpm.Guests.Host;
+
+namespace OvirtSpm.Guests.Store;
+
+/// <param name="Own">The guest, if this domain has it.</param>
+/// <param name="Node">Otherwise, the address of the node that has it.</param>
+sealed record GuestLocation(DefinitionReply Guest, RegisteredGuest? Own, string? Node)
+{
+    /// <summary>An interrupted move leaves two volumes. A complete copy counts before its source, and that before an empty copy.</summary>
+    public int Rank => Guest.State switch { DefinitionReply.Damaged => 0, DefinitionReply.Moving => 1, _ => 2 };
+
+    public bool IsValid => Rank == 2;
+}
+
+/// <summary>Finds the domain in which a guest is registered.</summary>
+sealed class GuestLocator(DefinitionStore store, OtherDomains others)
+{
+    public static Refusal NotRegistered(string guest, bool isDirect = false) => Refusal.NotFound(
+        $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests.")
+        .Because(GuestRequest.NotRegistered);
+
+    /// <param name="isDirect">Search only this domain.</param>
+    public async Task<GuestLocation?> FindAsync(string guest, bool isDirect = false)
+    {
+        var best = await store.FindAsync(guest) is { } own ? new GuestLocation(own.Describe(), own, null) : null;
+        if (!isDirect && best is not { IsValid: true })
+        {
+            await others.QueryAsync(node => node.FindAsync(guest), (url, found) =>
+            {
+                best = new[] { best, found is null ? null : new(found, null, url) }.MaxBy(one => one?.Rank);
+                return best is { IsValid: true };
+            });
+        }
+        return best;
+    }
+}
