@@ -192,7 +192,7 @@ public sealed class ErrorPolicyTests : IDisposable
 
     IReadOnlyList<WarningReply> RunRound() => site.Site.World.Await(site.Host.CallAsync(async node =>
     {
-        var upkeep = node.GuestOperations!.Libvirt.ErrorPolicies;
+        var upkeep = node.GuestParts!.Libvirt.ErrorPolicies;
         await upkeep.RunRoundAsync();
         return upkeep.Warnings;
     }));

@@ -1,5 +1,6 @@
 using System.Formats.Tar;
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Backups;
 
@@ -51,7 +52,7 @@ public sealed class GuestArchiveTests : IDisposable
         var newest = Write("tuesday", number: 2, DateTimeOffset.UnixEpoch.AddYears(50));
         var catalog = new BackupCatalog(directory, Linux.ImageFile.Open);
         async Task<string> FindAsync(string guest, string? checkpoint) =>
-            (await GuestArchives.FindAsync(catalog, guest, checkpoint, noDomains)).Stored.File;
+            (await ArchiveFolder.FindAsync(catalog, guest, checkpoint, noDomains)).Stored.File;
 
         Assert.StartsWith(newest.Folder, await FindAsync("vm", null));
         Assert.EndsWith("monday, tuesday.", (await Assert.ThrowsAsync<Refusal>(() => FindAsync("vm", "friday"))).Message);
@@ -64,11 +65,11 @@ public sealed class GuestArchiveTests : IDisposable
     public async Task A_damaged_archive_keeps_an_older_one_from_passing_as_the_newest(bool byUuid)
     {
         Write("monday", number: 1, DateTimeOffset.UnixEpoch);
-        File.WriteAllBytes(GuestArchives.PathOf(Write("tuesday", number: 2, DateTimeOffset.UnixEpoch).Folder, "vm"), []);
+        File.WriteAllBytes(ArchiveFolder.PathOf(Write("tuesday", number: 2, DateTimeOffset.UnixEpoch).Folder, "vm"), []);
         var (catalog, guest) = (new BackupCatalog(directory, Linux.ImageFile.Open), byUuid ? $"{archive.Definition.Uuid}" : "vm");
 
-        await Assert.ThrowsAsync<Refusal>(() => GuestArchives.FindAsync(catalog, guest, null, noDomains));
-        Assert.Equal("monday", (await GuestArchives.FindAsync(catalog, guest, "monday", noDomains)).Stored.Checkpoint);
+        await Assert.ThrowsAsync<Refusal>(() => ArchiveFolder.FindAsync(catalog, guest, null, noDomains));
+        Assert.Equal("monday", (await ArchiveFolder.FindAsync(catalog, guest, "monday", noDomains)).Stored.Checkpoint);
     }
 
     static string Summary(GuestArchive read) =>
@@ -81,7 +82,7 @@ public sealed class GuestArchiveTests : IDisposable
             new(1, disk.Id, checkpoint, null, null, disk.Image, "db", 1, taken, "") { Number = number, After = [$"{number - 1}"] });
         File.WriteAllText(backup.File, "");
         backup.Manifest.Write(BackupManifest.PathOf(backup.File));
-        File.WriteAllBytes(GuestArchives.PathOf(folder, "vm"), (archive with { Disks = [disk] }).Format());
+        File.WriteAllBytes(ArchiveFolder.PathOf(folder, "vm"), (archive with { Disks = [disk] }).Format());
         return backup;
     }
 }

@@ -70,7 +70,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public bool IsWriter => Written.Any();
 
-    public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestOperations.Tasks: { IsReady: true, Running: [] } })
+    public bool IsIdle => running is ({ Membership.IsValid: true } node, { GuestParts.Tasks: { IsReady: true, Running: [] } })
         && node.Leader.Route() is not LeaderRoute.None && unreadable is [];
 
     /// <summary>Takes effect when the node starts.</summary>
@@ -305,12 +305,12 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             : DirectoryHost.Create(world, await world.OpenDirectoryAsync(onKill), identity, clock, meter, log);
         var service = new NodeService(
             node, refused: null, () => "", new RequestIds(id, RandomIdentity.Guid(world.Choice)),
-            guestOperations: self => CreateOperations(node, self));
+            guestParts: self => CreateOperations(node, self));
         running = (node, service);
         await await Task.WhenAny(
-            service.GuestOperations!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default),
-            service.GuestOperations.Libvirt.Definitions.Upkeep.RunAsync(default),
-            service.GuestOperations.Libvirt.Definitions.Restarts.RunAsync(default));
+            service.GuestParts!.Recovery.RunAsync(default), FollowAttachmentsAsync(Attachments!), node.RunAsync(() => { }, default),
+            service.GuestParts.Libvirt.Definitions.Upkeep.RunAsync(default),
+            service.GuestParts.Libvirt.Definitions.Restarts.RunAsync(default));
     }
 
     async Task<HostNode> CreateOnLunAsync(HostIdentity identity, TimeProvider clock, Meter meter, LineLog log)
@@ -381,14 +381,14 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         }
     }
 
-    GuestOperations CreateOperations(HostNode node, INodeService service)
+    GuestParts CreateOperations(HostNode node, INodeService service)
     {
         var live = new LiveHost(
             node.Membership, node.Volumes.Layers, () => node.Volumes.Active, node.Guests, () => service, node.Leader.Route, PeerAt,
             _ => Qemu!, new TaskNotes(directory, node.Log), node.Clock, node.Log)
         {
             Links = new DiskLinks($"{directory}/links", $"{directory}/disks"), QemuAccess = new QemuAccess(null), Hooks = PoolHooks.None,
-            Libvirt = Libvirt, Loops = node.Loops, Upgrades = new Upgrades.UpgradeProgress($"{directory}/upgrades"),
+            Libvirt = Libvirt, Loops = node.Loops, Upgrades = new Host.UpgradeProgress($"{directory}/upgrades"),
         };
         var attached = new AttachmentList(directory, Boot, node.Log);
         var tasks = new GuestTasks(live, attached, _ => false, ended => world.After(0, () =>
@@ -409,7 +409,7 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
             () => IsStopping);
         var libvirt = new LibvirtGuests(
             Attachments, disks, poolDisks, saved, new GuestDefinitions(Attachments, poolDisks, saved, others, Folder, restarts));
-        return new GuestOperations(
+        return new GuestParts(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
             new IdleAttachments(Attachments, libvirt, () => false));
     }

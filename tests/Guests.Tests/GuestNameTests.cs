@@ -94,6 +94,6 @@ public sealed class GuestNameTests : IDisposable
     List<string> WarningsOf(GuestHost host)
     {
         site.Wait(35);
-        return site.World.Await(host.CallAsync(node => Task.FromResult(node.GuestOperations!.Warnings.Select(one => one.Text).ToList())));
+        return site.World.Await(host.CallAsync(node => Task.FromResult(node.GuestParts!.Warnings.Select(one => one.Text).ToList())));
     }
 }

@@ -303,7 +303,7 @@ public sealed class GuestRuleTests : IDisposable
 
         site.World.Await(A.CallAsync(async node =>
         {
-            await node.GuestOperations!.Libvirt.Definitions.RefreshAsync("vm");
+            await node.GuestParts!.Libvirt.Definitions.RefreshAsync("vm");
             return node;
         }));
         A.Libvirt.Define(PortableXml.Edit(DefinedOn(A)!, copy => PortableXml.SetDisk(copy, "vdb", null)));

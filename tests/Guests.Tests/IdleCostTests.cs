@@ -1,4 +1,5 @@
 using OvirtSpm.DataPath.Disks;
+using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Tests.Model;

@@ -71,7 +71,7 @@ public sealed class LatePollTests : IDisposable
 
     void FollowPoll()
     {
-        Host.Process.Post(() => _ = Host.Service!.GuestOperations!.Libvirt.RunAsync(default));
+        Host.Process.Post(() => _ = Host.Service!.GuestParts!.Libvirt.RunAsync(default));
         site.Wait(1);
     }
 }

@@ -57,7 +57,7 @@ public sealed class LibvirtNeighbourTests
                 await site.Host.Attachments!.Host.PauseAsync(TimeSpan.FromSeconds(12));
                 return true;
             }));
-            var status = site.Site.World.Await(site.Host.CallAsync(node => Task.FromResult(node.GuestOperations!.Libvirt.Definitions)));
+            var status = site.Site.World.Await(site.Host.CallAsync(node => Task.FromResult(node.GuestParts!.Libvirt.Definitions)));
             return [.. status.Upkeep.Warnings];
         }
     }

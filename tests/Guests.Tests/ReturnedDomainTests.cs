@@ -57,7 +57,7 @@ public sealed class ReturnedDomainTests : IDisposable
         var plain = $"<domain><name>plain</name><uuid>{Guid.AllBitsSet}</uuid><devices>{DiskXml("vda", Disks[1])}</devices></domain>";
         var xml = $"{site.Render(A, DomainXml.Parse(plain)).Root}".Replace("</domain>", $"{monitor}</domain>");
         DefinitionStep? query = null;
-        new Definitions.DoubleMarks(A.Folder.Location).Add(Guid.Parse(Disks[1]));
+        new Runs.DoubleMarks(A.Folder.Location).Add(Guid.Parse(Disks[1]));
 
         var twin = new DiskSourceReply("vda", $"<disk><source image='{GuestWorld.Disk}' alias='db'/></disk>", "");
         A.OtherDomain = step => new(Disks: (query = step).Action == DefinitionAction.Sources ? [twin] : null);

@@ -7,7 +7,7 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Serves the commands that control a guest, or passes them to the domain that has the guest's record.</summary>
 sealed class GuestControl(
     DefinitionStore store, GuestLocator locator, GuestDoubles doubles, ManualStart start, GuestShutdown shutdown, GuestSettings settings,
-    GuestRecords records, GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
+    RecordSteps records, GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
         ServeAsync(guest, own => start.RunAsync(own, request),

@@ -2,6 +2,7 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;

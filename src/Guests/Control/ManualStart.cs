@@ -8,7 +8,7 @@ namespace OvirtSpm.Guests.Control;
 
 /// <summary>Starts a registered guest on this host because a user has asked for that.</summary>
 sealed class ManualStart(
-    LiveHost host, DefinitionStore store, GuestStarts starts, GuestAdmission admission, StartObstacles obstacles, SavedMemory memory,
+    LiveHost host, DefinitionStore store, LibvirtStarter starts, GuestAdmission admission, StartObstacles obstacles, SavedMemory memory,
     LocalDefinitions local, GuestFolder folder)
 {
     string Self => host.Membership.Identity.Name;

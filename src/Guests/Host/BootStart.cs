@@ -2,7 +2,7 @@ using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Host;
 
-/// <summary>R47: the start of a guest at boot. The hook defers it if a node is late, and <see cref="Libvirt.DeferredStarts"/> repeats it.</summary>
+/// <summary>R47: the start of a guest at boot. The hook defers it if a node is late, and <c>DeferredStarts</c> repeats it.</summary>
 /// <remarks>The records are in libvirt's runtime directory, so they last as long as its own record that autostart has run.</remarks>
 sealed class BootStart(DomainXml domain, string folder = BootStart.Folder)
 {

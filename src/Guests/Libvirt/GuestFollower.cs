@@ -9,7 +9,7 @@ namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>The loop that keeps the attachments in step with libvirt's guests. It makes up for hook calls that were lost.</summary>
 sealed class GuestFollower(
-    AttachmentService disks, GuestAttachments attachments, GuestStop stop, PlugLock plugging, SavedGuests saved,
+    AttachmentService disks, GuestAttachments attachments, ExitedGuests stop, PlugLock plugging, SavedGuests saved,
     GuestDefinitions definitions)
 {
     static readonly TimeSpan Busy = TimeSpan.FromMilliseconds(100), Idle = TimeSpan.FromSeconds(5), AskAgain = TimeSpan.FromSeconds(1);

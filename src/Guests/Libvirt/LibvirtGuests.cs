@@ -14,9 +14,9 @@ sealed class LibvirtGuests : ILibvirtGuests
 {
     readonly AttachmentService disks;
     readonly DomainDisks poolDisks;
-    readonly GuestStart start;
-    readonly GuestResume resume;
-    readonly GuestStop stop;
+    readonly PrepareCall start;
+    readonly RestoreCall resume;
+    readonly ExitedGuests stop;
     readonly GuestFollower follower;
     readonly DiskPlug plug;
     readonly DiskUnplug unplug;
@@ -34,9 +34,9 @@ sealed class LibvirtGuests : ILibvirtGuests
         var elements = new DiskElements(disks.Host, poolDisks);
         var metadata = new DiskMetadata(disks.Host, poolDisks);
         var attachments = new GuestAttachments(disks, poolDisks, definitions.Doubles);
-        stop = new GuestStop(disks, managed, saved, definitions);
-        start = new GuestStart(disks, poolDisks, attachments, saved, definitions);
-        resume = new GuestResume(disks, poolDisks, elements, stop, saved);
+        stop = new ExitedGuests(disks, managed, saved, definitions);
+        start = new PrepareCall(disks, poolDisks, attachments, saved, definitions);
+        resume = new RestoreCall(disks, poolDisks, elements, stop, saved);
         follower = new GuestFollower(disks, attachments, stop, plugging, saved, definitions);
         unplug = new DiskUnplug(disks, poolDisks, metadata, plugging, definitions);
         plug = new DiskPlug(disks, managed, poolDisks, elements, metadata, attachments, definitions);
@@ -70,7 +70,7 @@ sealed class LibvirtGuests : ILibvirtGuests
                 return Reply() with { Next = await start.PrepareAsync(domain, found, request.IsAutostart == true) };
             case "restore" when found.Count > 0 && !poolDisks.IsManagedByHand(domain, found):
                 return await ResumeAsync(domain, found);
-            case "restore" when GuestResume.WithErrorPolicy(found) is [_, ..] corrected:
+            case "restore" when RestoreCall.WithErrorPolicy(found) is [_, ..] corrected:
                 return Reply() with { Disks = corrected };
             case "release":
                 start.ForgetMigration(domain.Uuid);
@@ -114,7 +114,7 @@ sealed class LibvirtGuests : ILibvirtGuests
     /// <inheritdoc cref="Relinking.FollowTaskAsync"/>
     public Task RestoreDefinitionAsync(string guest) => relinking.FollowTaskAsync(guest);
 
-    /// <inheritdoc cref="GuestStop.HasExited"/>
+    /// <inheritdoc cref="ExitedGuests.HasExited"/>
     public bool HasExited(Attachment attachment) => stop.HasExited(attachment);
 
     public Task RunAsync(CancellationToken ending)

@@ -27,7 +27,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly GuestDoubles doubles;
     readonly LocalDefinitions local;
     readonly Registration registration;
-    readonly GuestRestoration restoration;
+    readonly RecordRestoration restoration;
     readonly RunDisks runDisks;
     readonly GuestInventory inventory;
     readonly GuestExport export;
@@ -43,7 +43,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         (locator, runDisks, doubles) = (new(store, others), new(disks, sources), new(store, sources, others, new(folder.Location)));
         var kept = new KeptGuests(folder, host.Log);
         var gate = new DefinitionGate(sources, runDisks, kept, folder);
-        var (ends, silence) = (new RunEnds(host, store, folder, restarts.IsStopping), new HostSilence(host));
+        var (ends, silence) = (new EndRecorder(host, store, folder, restarts.IsStopping), new HostSilence(host));
         (runs, local) = (new(disks, store, sources, runDisks, doubles, kept, ends, folder), new(sources, kept, folder));
         registration = new(store, locator, sources, runs, runDisks, gate, kept, local, folder);
         restoration = new(store, locator, sources, runDisks, gate, kept, folder);
@@ -54,11 +54,11 @@ sealed class GuestDefinitions : IGuestDefinitions
         var (memory, unregistered) = (new SavedMemory(host, store, folder), new UnregisteredFirmware(host, poolDisks, folder));
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, memory, unregistered, folder);
         Obstacles = new(host, locator, saved, folder);
-        var starts = new GuestStarts(host, Steps, runs, folder);
+        var starts = new LibvirtStarter(host, Steps, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
-        var removal = new GuestRemoval(host, restoration, local, kept, folder);
-        var records = new GuestRecords(host, store, inventory, export, restoration, removal, tidying, folder);
+        var removal = new LocalRemoval(host, restoration, local, kept, folder);
+        var records = new RecordSteps(host, store, inventory, export, restoration, removal, tidying, folder);
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
         var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, folder);
         var settings = new GuestSettings(host, store, folder);

@@ -19,8 +19,8 @@ sealed class GuestRestarts
     readonly StaleGuests stale;
 
     public GuestRestarts(
-        AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, RunEnds ends, OtherDomains others,
-        HostSilence silence, GuestFolder folder, RestartHost machine, GuestStarts starts)
+        AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, EndRecorder ends, OtherDomains others,
+        HostSilence silence, GuestFolder folder, RestartHost machine, LibvirtStarter starts)
     {
         (this.disks, host, this.folder, Silence) = (disks, disks.Host, folder, silence);
         Fit = new GuestFit(host, store, machine, folder);

@@ -1,3 +1,5 @@
+using OvirtSpm.Guests.Runs;
+
 namespace OvirtSpm.Guests.Restarts;
 
 enum Standing { Running, Stopped, Stopping, Down, Unknown }

@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;

@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;

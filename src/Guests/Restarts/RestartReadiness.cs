@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Records;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;

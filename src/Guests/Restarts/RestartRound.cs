@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Restarts;
 

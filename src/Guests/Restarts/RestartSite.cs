@@ -1,4 +1,5 @@
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Restarts;
 

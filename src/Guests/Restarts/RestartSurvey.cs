@@ -1,6 +1,7 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;

@@ -10,8 +10,8 @@ namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Admits a guest that the SPM sends, counts the attempt, and starts the guest like any other.</summary>
 sealed class RestartTarget(
-    AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, RunEnds ends, HeldDisks held, HostRoom room,
-    GuestFolder folder, GuestStarts starts) : IRestartTarget
+    AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, EndRecorder ends, HeldDisks held, HostRoom room,
+    GuestFolder folder, LibvirtStarter starts) : IRestartTarget
 {
     /// <summary>A start that takes longer continues after the reply, so that it does not hold up the other guests.</summary>
     public static readonly TimeSpan StartWait = TimeSpan.FromSeconds(8);

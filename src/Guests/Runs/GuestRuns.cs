@@ -11,7 +11,7 @@ namespace OvirtSpm.Guests.Runs;
 /// <remarks>The hook waits for these methods while libvirt locks the domain, so none of them calls libvirt.</remarks>
 sealed class GuestRuns(
     AttachmentService disks, DefinitionStore store, DiskSources sources, RunDisks runDisks, GuestDoubles doubles, KeptGuests kept,
-    RunEnds ends, GuestFolder folder)
+    EndRecorder ends, GuestFolder folder)
 {
     readonly LiveHost host = disks.Host;
     readonly FormerRecords formerRecords = new(store, sources);

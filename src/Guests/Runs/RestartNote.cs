@@ -17,7 +17,7 @@ sealed record RestartNote(Guid Guest, Guid Domain, Guid Run, string Host, long M
 
     /// <summary>Whether the record still wants the pool to start the guest in place of this run.</summary>
     public static bool IsWanted(RegisteredGuest guest, Guid run, string host) =>
-        Restarts.WantedGuest.Of(guest) is { IsStartedByPool: true, Down: not DownCause.Unknown } wanted
+        WantedGuest.Of(guest) is { IsStartedByPool: true, Down: not DownCause.Unknown } wanted
         && (wanted.Run, wanted.Host) == (run, host);
 
     public void RequireWanted(RegisteredGuest guest)

@@ -26,11 +26,11 @@ sealed class NodeService : INodeService
     /// <param name="ids">Generates ids for requests that have none.</param>
     /// <param name="history">The queue for the event log; null if the node records no events.</param>
     /// <param name="hooks">The hooks to run around changes; null for none.</param>
-    /// <param name="guestOperations">Creates the guest services, which send their own requests through this instance.</param>
+    /// <param name="guestParts">Creates the guest services, which send their own requests through this instance.</param>
     /// <param name="createMemory">See <see cref="NodeTasks.CreateMemory"/>.</param>
     public NodeService(
         HostNode node, GrowthRefusals? refused, Func<string> metrics, RequestIds ids, HistoryQueue? history = null, PoolHooks? hooks = null,
-        Func<INodeService, GuestOperations>? guestOperations = null, Func<ISharedMemory?>? createMemory = null)
+        Func<INodeService, GuestParts>? guestParts = null, Func<ISharedMemory?>? createMemory = null)
     {
         this.hooks = hooks ?? PoolHooks.None;
         (this.node, this.refused, this.metrics) = (node, refused, metrics);
@@ -46,7 +46,7 @@ sealed class NodeService : INodeService
             // This route needs no authentication, so serve it from memory, without I/O.
             .On((AuthorityRequest _) => Task.FromResult(node.RemoteAuth?.Trusted ?? throw Refusal.Unavailable(
                 "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
-        GuestOperations = guestOperations?.Invoke(this);
+        GuestParts = guestParts?.Invoke(this);
     }
 
     IControlArea ControlArea => node.ControlArea;
@@ -55,19 +55,19 @@ sealed class NodeService : INodeService
 
     public ITaskService Tasks => tasks;
 
-    public GuestOperations? GuestOperations { get; }
+    public GuestParts? GuestParts { get; }
 
-    public IGuestTasks? GuestTasks => GuestOperations?.Tasks;
+    public IGuestTasks? GuestTasks => GuestParts?.Tasks;
 
-    public IAttachments? Attachments => GuestOperations?.Attachments;
+    public IAttachments? Attachments => GuestParts?.Attachments;
 
-    public ILibvirtGuests? Libvirt => GuestOperations?.Libvirt;
+    public ILibvirtGuests? Libvirt => GuestParts?.Libvirt;
 
-    public IGuestDefinitions? Definitions => GuestOperations?.Libvirt.Definitions;
+    public IGuestDefinitions? Definitions => GuestParts?.Libvirt.Definitions;
 
-    public IGuestCommands? GuestControl => GuestOperations?.Libvirt.Definitions.Control;
+    public IGuestCommands? GuestControl => GuestParts?.Libvirt.Definitions.Control;
 
-    public IRestartTarget? RestartTarget => GuestOperations?.Libvirt.Definitions.Restarts.Target;
+    public IRestartTarget? RestartTarget => GuestParts?.Libvirt.Definitions.Restarts.Target;
 
     public IDiskTransfers Transfers => transfers;
 
@@ -86,7 +86,7 @@ sealed class NodeService : INodeService
         // R50: report the SPM's address only once it is verified, because clients send transfers straight to it.
         var spmUrl = record is not null && node.Clones?.Objection(record) is null ? record.Url : null;
         var space = node.Pool?.Space();
-        var warnings = NodeWarnings.Of(node, refused, space, GuestOperations?.Warnings ?? []);
+        var warnings = NodeWarnings.Of(node, refused, space, GuestParts?.Warnings ?? []);
         return new StatusReply(
             ControlArea.Uuid.ToString(), node.Membership.Identity.HostId, node.Membership.Identity.Name,
             node.Role.ToString().ToLowerInvariant(),
@@ -102,7 +102,7 @@ sealed class NodeService : INodeService
             silence?.Silent is { } silent ? Math.Round(silent.TotalSeconds, 1) : null, silence?.IsElsewhere ?? false,
             Time: DateTimeOffset.UtcNow, Ranked: warnings, DataPath: node.DataPath,
             Kind: ControlArea.Kind, DeposedHostId: term?.Fence.Deposed, LeaderMayBeDeposed: silence?.MayBeDeposed ?? false,
-            PendingUpgrades: GuestOperations?.Libvirt.Upgrades.Describe())
+            PendingUpgrades: GuestParts?.Libvirt.Upgrades.Describe())
         {
             RestartingSeconds = node.RestartingFor is { } restarting ? Math.Round(restarting.TotalSeconds, 1) : null,
             JoinedSeconds = node.JoinedFor is { } joined ? Math.Round(joined.TotalSeconds, 1) : null,
@@ -174,7 +174,7 @@ sealed class NodeService : INodeService
         RefuseReverted();
         Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
         return hooks.ActivateAsync(
-            reference, this, IsActive, () => GuestOperations?.Recovery.ActivateAsync(reference, OnceAsync) ?? OnceAsync(),
+            reference, this, IsActive, () => GuestParts?.Recovery.ActivateAsync(reference, OnceAsync) ?? OnceAsync(),
             CancellationToken.None);
     }
 

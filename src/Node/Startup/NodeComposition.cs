@@ -74,7 +74,7 @@ static class NodeComposition
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var service = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history, hooks,
-            self => CreateGuestOperations(common, node, self, hooks), SharedMemory.TryCreate)
+            self => CreateGuestParts(common, node, self, hooks), SharedMemory.TryCreate)
         {
             Backups = new BackupAges(options.State, controlArea.Uuid, metrics.Meter, ThisHost.BootClock),
             TransferDelegate = new TransferDelegate(
@@ -98,7 +98,7 @@ static class NodeComposition
         return (await main.StatusAsync()).PoolVersion >= Superblock.NewestVersion;
     }
 
-    static GuestOperations CreateGuestOperations(NodeParts common, HostNode node, INodeService service, PoolHooks hooks)
+    static GuestParts CreateGuestParts(NodeParts common, HostNode node, INodeService service, PoolHooks hooks)
     {
         var (options, sockets, log) = (common.Options, common.Sockets, common.Log);
         var state = Path.GetFullPath(options.State);
@@ -127,7 +127,7 @@ static class NodeComposition
         node.BeforeVolumesClose = tasks.PauseJobsAsync;
         node.Halt.OnlyReads = attachments.OnlyReads;
         live.Settled = libvirt.RestoreDefinitionAsync;
-        return new GuestOperations(
+        return new GuestParts(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
             new IdleAttachments(attachments, libvirt, NodeUnit.IsHostStopping));
     }

@@ -86,7 +86,7 @@ sealed class SharedRuntime : IDomainRuntime
     public async Task RunAsync(Action ready, CancellationToken stop)
     {
         using var ending = new CancellationTokenSource();
-        _ = service.GuestOperations?.RunAsync(ending.Token).NoteDefects("the services for guests");
+        _ = service.GuestParts?.RunAsync(ending.Token).NoteDefects("the services for guests");
         var running = RunNodeAsync(ready, ending.Token);
         // R57: the node will not join, and the units that are ordered after it must not wait for that.
         _ = area.Revert.Raised.ContinueWith(_ => ready(), TaskScheduler.Default);
@@ -94,7 +94,7 @@ sealed class SharedRuntime : IDomainRuntime
         var cause = await Task.WhenAny(running, stopped, kind.MustRestart);
         if (cause == stopped)
         {
-            await (service.GuestOperations?.Idle.ReleaseAsync() ?? Task.CompletedTask);
+            await (service.GuestParts?.Idle.ReleaseAsync() ?? Task.CompletedTask);
         }
         ending.Cancel();
         await running;

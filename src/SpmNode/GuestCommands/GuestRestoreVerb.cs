@@ -33,7 +33,7 @@ static class GuestRestoreVerb
             var chosen = DomainRoute.Current is { IsProvisional: true } ? null : CommonOptions.UrlOf(parsed, url);
             var source = await GuestSource.FindAsync(
                 context, parsed.GetValue(directory)!, parsed.GetValue(guest)!.Trim(), parsed.GetValue(checkpoint)?.Trim(), chosen);
-            var restored = await (parsed.GetValue(inPlace) ? new GuestRollback(context, source).RunAsync(chosen)
+            var restored = await (parsed.GetValue(inPlace) ? new RestoreInPlace(context, source).RunAsync(chosen)
                 : new GuestRestore(context, source, copyName).RunAsync(chosen));
             DefinitionVerbs.Report(restored);
             Output.Print(parsed.GetValue(json), restored, PlainText.Line($"guest '{restored.Name}' is restored and registered"));

@@ -29,7 +29,7 @@ sealed class GuestSnapshotVerbs(string? url, string guest, string? id, bool asJs
             DiagnosticLog.Tasks.Debug($"the snapshot has only disks: {none.Message}");
         }
         return await CommandContext.RunAsync("snapshot", asJson, stop, context => DomainRoute.Current is { IsProvisional: true }
-            ? new GuestSnapshot(context, Url, on).RunEverywhereAsync(work) : new GuestSnapshot(context, Url, on).RunAsync(work));
+            ? new UnrecordedSnapshot(context, Url, on).RunEverywhereAsync(work) : new UnrecordedSnapshot(context, Url, on).RunAsync(work));
     }
 
     public async Task ListAsync()

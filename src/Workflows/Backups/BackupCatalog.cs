@@ -98,12 +98,12 @@ sealed partial class BackupCatalog
     /// <inheritdoc cref="BackupListing.Forget"/>
     public void NoteChange(string folder) => cache.Listing.Forget(folder);
 
-    /// <inheritdoc cref="GuestArchives.ReadIndex"/>
+    /// <inheritdoc cref="ArchiveFolder.ReadIndex"/>
     public StoredArchive? IndexOf(string archive)
     {
         if (!cache.Archives.TryGetValue(archive, out var index))
         {
-            index = cache.Archives[archive] = GuestArchives.ReadIndex(RootOf(archive), archive);
+            index = cache.Archives[archive] = ArchiveFolder.ReadIndex(RootOf(archive), archive);
         }
         return index;
     }
@@ -262,7 +262,7 @@ sealed partial class BackupCatalog
             Unreadable[folder] = $"{folder} may hold backups, but this user may not read it.";
         }
         BrokenLinks.ForEach(link => Unreadable[link.Location] = $"{link.Description}.");
-        ArchiveFiles.AddRange(files.Where(file => file.EndsWith(GuestArchives.Suffix, StringComparison.Ordinal)));
+        ArchiveFiles.AddRange(files.Where(file => file.EndsWith(ArchiveFolder.Suffix, StringComparison.Ordinal)));
         var endings = images?.Select(image => $"-{image.Split('-')[0]}").ToList();
         bool IsWanted(string file) => endings?.Exists(ending => Path.GetFileNameWithoutExtension(file.AsSpan()).EndsWith(ending)) ?? true;
 

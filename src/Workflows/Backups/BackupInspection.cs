@@ -34,19 +34,19 @@ sealed class BackupInspection(WorkflowContext context, BackupCatalog catalog)
         GuestArchive archive;
         try
         {
-            archive = GuestArchives.Read(catalog.RootOf(file), file);
+            archive = ArchiveFolder.Read(catalog.RootOf(file), file);
             DefinitionGate.RequireRestorable(archive);
         }
         catch (Refusal damaged)
         {
-            return new(GuestArchives.NameOf(file), null, GuestArchives.CheckpointOf(file), null, [], file, damaged.Message, []);
+            return new(ArchiveFolder.NameOf(file), null, ArchiveFolder.CheckpointOf(file), null, [], file, damaged.Message, []);
         }
         var definition = archive.Definition;
         var stored = new StoredArchive(file, definition.Name, definition.Uuid, archive.Disks);
-        var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(stored, definition, catalog, readsData, stop);
-        var problem = await GuestArchives.DiskProblemAsync(usable, catalog, readsData, stop);
+        var (usable, losses) = await ArchiveFolder.WithoutLostReadOnlyDisksAsync(stored, definition, catalog, readsData, stop);
+        var problem = await ArchiveFolder.DiskProblemAsync(usable, catalog, readsData, stop);
         var targets = archive.Disks.Select(disk => disk.Target).ToList();
-        var unsaved = PortableXml.WritableDisks(definition).Concat(GuestArchives.DisksOutside(definition))
+        var unsaved = PortableXml.WritableDisks(definition).Concat(ArchiveFolder.DisksOutside(definition))
             .Select(disk => disk.Target).Except(targets).ToList();
         return new(stored.Name, stored.Uuid, stored.Checkpoint, stored.TakenIn(catalog), targets, file, problem,
         [

@@ -57,7 +57,7 @@ sealed class BackupPruning(WorkflowContext context, int keep, bool isDryRun = fa
 
     static List<StoredArchive> ArchivesOfUsers(BackupCatalog catalog, BackedUpDisk disk)
     {
-        var all = GuestArchives.In(catalog);
+        var all = ArchiveFolder.In(catalog);
         var users = all.Where(archive => archive.Disks.Any(one => one.Image == disk.Image)).Select(archive => archive.Uuid).ToHashSet();
         return all.FindAll(archive => users.Contains(archive.Uuid));
     }

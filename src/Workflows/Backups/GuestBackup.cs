@@ -148,9 +148,9 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
                 context.Warn($"{disk.Target} of guest '{definition.Name}' {cause}, so the guest's backup {instead}");
             }
         }
-        GuestArchives.Write(folder, archive with { Disks = entries });
+        ArchiveFolder.Write(folder, archive with { Disks = entries });
         catalog.NoteChange(folder);
-        foreach (var disk in GuestArchives.DisksOutside(definition))
+        foreach (var disk in ArchiveFolder.DisksOutside(definition))
         {
             context.Warn($"{disk.Target} of guest '{definition.Name}' ({disk.Layers[0].Path}) is not in a shared domain, so the guest's "
                 + "backup lacks it");

@@ -60,7 +60,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
 
     async Task<DefinitionReply> RestoreAsync(NodeClient node, RestoreTarget target)
     {
-        var definition = copyName is null ? archive.Definition : new GuestCopy(copyName, context.NoteOnce).Of(archive.Definition);
+        var definition = copyName is null ? archive.Definition : new CopiedDefinition(copyName, context.NoteOnce).Of(archive.Definition);
         await node.Steps.CheckVacancyAsync(name, $"{definition.Root}");
         CheckOriginals();
         await source.VerifyAsync();
@@ -159,6 +159,6 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         {
             return former;
         }
-        return GuestCopy.DiskName(name, disk.Target, taken);
+        return CopiedDefinition.DiskName(name, disk.Target, taken);
     }
 }

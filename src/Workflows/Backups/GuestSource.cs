@@ -20,7 +20,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
 
     /// <param name="place">A backup directory, or the folder of one of its checkpoints.</param>
     /// <param name="url">The node of a domain that the user has named.</param>
-    /// <inheritdoc cref="GuestArchives.FindAsync"/>
+    /// <inheritdoc cref="ArchiveFolder.FindAsync"/>
     public static async Task<GuestSource> FindAsync(WorkflowContext context, string place, string guest, string? checkpoint, string? url)
     {
         async Task<RestoreTarget?> ReadChosenAsync() => url is null ? null : await RestoreTarget.ReadAsync(context, null, url, wait: false);
@@ -42,11 +42,11 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             catalog.RefuseDeniedFolders();
             catalog.BrokenLinks.ForEach(link => context.Warn(link.Description));
         }
-        var (stored, archive) = await GuestArchives.FindAsync(
+        var (stored, archive) = await ArchiveFolder.FindAsync(
             catalog, guest, checkpoint, BackupOrigins.Of(context, ReadChosenAsync), namesakes, holder);
         if (stored.Uuid == holder && stored.Name != guest)
         {
-            var rivals = GuestArchives.In(catalog).Where(one => one.Name == guest && one.Uuid != holder).Select(one => one.Uuid);
+            var rivals = ArchiveFolder.In(catalog).Where(one => one.Name == guest && one.Uuid != holder).Select(one => one.Uuid);
             foreach (var rival in rivals.Distinct())
             {
                 context.Note($"using the backups of {holder}, which is named '{guest}' now, and not of {rival}, which had that name");
@@ -64,7 +64,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
             await doubtful.CheckAsync(context, domains, isChosen: checkpoint is not null);
         }
         context.Note($"restoring {stored.File}");
-        var (usable, losses) = await GuestArchives.WithoutLostReadOnlyDisksAsync(
+        var (usable, losses) = await ArchiveFolder.WithoutLostReadOnlyDisksAsync(
             stored, archive.Definition, catalog, readsData: true, context.Stop);
         losses.ForEach(context.Warn);
         return new GuestSource(context, catalog, usable, archive with { Disks = usable.Disks }) { Asked = asked };
@@ -103,7 +103,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     public async Task VerifyAsync()
     {
         DefinitionGate.RequireRestorable(archive);
-        if (await GuestArchives.DiskProblemAsync(stored, catalog, readsData: true, context.Stop) is { } problem)
+        if (await ArchiveFolder.DiskProblemAsync(stored, catalog, readsData: true, context.Stop) is { } problem)
         {
             throw Refusal.Damaged($"{problem}. Nothing was changed. Put that backup back, or select another one with --checkpoint.");
         }
@@ -141,7 +141,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     {
         var unsaved = new UnsavedDisks(context, domains, archive.Definition, isCopy);
         var copy = DomainXml.Parse($"{definition.Root}");
-        GuestCopy.RenewGeneration(copy);
+        CopiedDefinition.RenewGeneration(copy);
         foreach (var disk in copy.Disks)
         {
             if (disk.Element.Element("source") is not { } source)
@@ -176,7 +176,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     /// <summary>Whether the folder itself has the guest's archive, under any of its names.</summary>
     static bool IsCheckpointOf(string folder, string guest, Guid? holder)
     {
-        if (File.Exists(GuestArchives.PathOf(folder, guest)))
+        if (File.Exists(ArchiveFolder.PathOf(folder, guest)))
         {
             return true;
         }
@@ -185,8 +185,8 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
         {
             return false;
         }
-        return BackupManifest.FilesIn(folder, $"*{GuestArchives.Suffix}")
-            .Any(file => isUuid || GuestArchives.ReadIndex(folder, file)?.Uuid == holder);
+        return BackupManifest.FilesIn(folder, $"*{ArchiveFolder.Suffix}")
+            .Any(file => isUuid || ArchiveFolder.ReadIndex(folder, file)?.Uuid == holder);
     }
 
     void WarnOfAge(DomainDisk restored)

@@ -64,7 +64,7 @@ sealed record RetentionPlan(
         // H14: a guest's archive may refer to older backups than the disk's own newest ones.
         var automatic = archives.Where(archive => archive.IsAutomatic(catalog)).ToList();
         var countedArchives = automatic.Where(archive => !damaged.Contains(archive.File)).GroupBy(archive => archive.Uuid)
-            .SelectMany(ofGuest => GuestArchives.NewestFirst(ofGuest, catalog).Take(keep)).ToList();
+            .SelectMany(ofGuest => ArchiveFolder.NewestFirst(ofGuest, catalog).Take(keep)).ToList();
         Spare(archives.Except(automatic).SelectMany(archive => archive.BackupsIn(catalog)), KeepReason.ManualArchive);
         Spare(countedArchives.SelectMany(archive => archive.BackupsIn(catalog)), KeepReason.RecentArchive);
         var used = countedArchives.SelectMany(archive => archive.BackupsIn(catalog), (archive, backup) => (archive.Uuid, backup.Folder));

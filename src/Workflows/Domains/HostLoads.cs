@@ -1,5 +1,6 @@
 using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Workflows.Domains;
 

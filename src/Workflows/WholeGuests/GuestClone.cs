@@ -41,7 +41,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         {
             await using var node = context.Connect(disk.Domain.Url);
             var target = disk.Name[..^Staging.AliasOf("", Key).Length];
-            await node.AskAsync(new VolumeChange.Rename(GuestCopy.DiskName(name, target, taken)) { Volume = disk.Top.Volume });
+            await node.AskAsync(new VolumeChange.Rename(CopiedDefinition.DiskName(name, target, taken)) { Volume = disk.Top.Volume });
         }
         await original.TryDefineAsync(null, copy.Uuid);
         return copy;
@@ -55,8 +55,8 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         original.RequireDataInPool("cloned");
         RequireWhole(original.Reply);
         var archive = await original.ReadArchiveAsync();
-        var definition = new GuestCopy(name, context.NoteOnce).Of(archive.Definition);
-        GuestCopy.RenewGeneration(definition);
+        var definition = new CopiedDefinition(name, context.NoteOnce).Of(archive.Definition);
+        CopiedDefinition.RenewGeneration(definition);
         var drives = PortableXml.WritableDisks(definition).Select(drive => (Drive: drive, Disk: DiskOf(drive, pool))).ToList();
         if (drives is [])
         {
@@ -140,7 +140,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
             await using var node = context.Connect(disk.Domain.Url);
             context.OnStep(wanted.Request!);
             var copy = await node.AskAsync(wanted, context.Progress, context.Stop);
-            RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, GuestCopy.DiskName(name, drive.Target, taken));
+            RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, CopiedDefinition.DiskName(name, drive.Target, taken));
         }
     }
 }

@@ -83,7 +83,7 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
     {
         var definition = DomainXml.Parse($"{archive.Definition.Root}");
         definition.Root.SetElementValue("name", guest.Name);
-        GuestCopy.RenewGeneration(definition);
+        CopiedDefinition.RenewGeneration(definition);
         foreach (var drive in definition.Disks.ToList())
         {
             if (ImageReference.Of(drive) is not { } disk || snapshot.Disks.Any(one => one.Id == $"{disk.Id}")

@@ -143,7 +143,7 @@ sealed class GuestSite : IDisposable
     public bool TryUnplug(GuestHost host, string disk) => World.Await(host.CallAsync(async node =>
     {
         var attachment = host.Attachments!.List.All.Single(one => $"{one.Disk}" == disk);
-        var isReleased = await node.GuestOperations!.Libvirt.Definitions.TryReleaseAsync(attachment);
+        var isReleased = await node.GuestParts!.Libvirt.Definitions.TryReleaseAsync(attachment);
         if (isReleased)
         {
             await host.Attachments.DetachAsync(attachment);

@@ -76,7 +76,7 @@ sealed class RestartModel : IDisposable
 
     /// <summary>The warnings with this code that the running nodes have.</summary>
     public List<WarningReply> Warnings(string code) =>
-        [.. World.Hosts.SelectMany(host => host.Service?.GuestOperations!.Warnings ?? []).Where(warning => warning.Code == code)];
+        [.. World.Hosts.SelectMany(host => host.Service?.GuestParts!.Warnings ?? []).Where(warning => warning.Code == code)];
 
     public string WhyDown() => Assert.Single(Warnings(ProblemCode.GuestInterrupted)).Text;
 

@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Runs;
 using OvirtSpm.Simulation.Mutants;
 
 namespace OvirtSpm.Guests.Tests.Model;
@@ -15,7 +16,7 @@ static class RestartMutants
         new("restart-checked-late", "H19: the hook attaches the disks before it checks the run",
             Project, "Requests/GuestDefinitions.cs", "restart.RequireWanted(guest);", ""),
         new("restart-start-fences", "H20: the start of a restart fences like any other",
-            Project, "Libvirt/GuestStart.cs", "isRestart ? DiskClaims.Suspend() : null", "(IDisposable?)null"),
+            Project, "Libvirt/PrepareCall.cs", "isRestart ? DiskClaims.Suspend() : null", "(IDisposable?)null"),
         new("life-ignored", "H20: a silent host that answers counts as down",
             Project, "Restarts/RestartSurvey.cs", " || await machine.ProbeAsync(member.Url) == HostSign.Answers", " && machine.Receives"),
         new("booting-host-fenced", "H21: a host that has not been seen gets no time to boot",
@@ -53,7 +54,7 @@ static class RestartMutants
         new("needs-unchecked", "H31: a host is taken to have all that a guest needs",
             Project, "Restarts/GuestFit.cs", "if (isPresent)", "if (isPresent || need != GuestNeed.Libvirt)"),
         new("outside-data-ignored", "H32: an external snapshot is not recorded",
-            Project, "Runs/RunEnds.cs", "=> outside.OfRunning(running);",
+            Project, "Runs/EndRecorder.cs", "=> outside.OfRunning(running);",
             "=> running.Name is [] ? outside.OfRunning(running) : null;"),
         new("host-directory-ignored", "H32: a guest with a directory of its host may run anywhere",
             Project, "Store/AllowedHosts.cs", "(!PortabilityCheck.UsesHost(definition))", "(definition.Name.Length > 0)"),

@@ -1,6 +1,7 @@
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
+using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Tests.Restarts;
 

@@ -68,7 +68,7 @@ public sealed class BackupInterruptionTests : IAsyncLifetime
         await world.TryBackUpAsync(world.Nightly("tue"), command.Context);
 
         Assert.NotEmpty(world.Catalog.Unreadable);
-        var archive = GuestArchives.Read(world.Backups, GuestArchives.PathOf(folder, "vm"));
+        var archive = ArchiveFolder.Read(world.Backups, ArchiveFolder.PathOf(folder, "vm"));
         Assert.Equal(["tue", "tue"], archive.Disks.Select(disk => disk.Checkpoint));
     }
 

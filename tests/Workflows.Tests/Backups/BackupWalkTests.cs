@@ -40,9 +40,9 @@ public sealed class BackupWalkTests : IAsyncLifetime
             Assert.True(broken is null, $"H14: {broken?.File}: {broken?.Problem}");
             await world.VerifyAsync();
             Assert.Subset(world.Catalog.ArchiveFiles.ToHashSet(), manual);
-            Assert.Equal(["a", "b"], GuestArchives.In(world.Catalog).Select(archive => archive.Name).Distinct().Order());
+            Assert.Equal(["a", "b"], ArchiveFolder.In(world.Catalog).Select(archive => archive.Name).Distinct().Order());
         }
-        foreach (var archive in GuestArchives.In(world.Catalog))
+        foreach (var archive in ArchiveFolder.In(world.Catalog))
         {
             await RestoreAsync(archive);
         }
@@ -81,7 +81,7 @@ public sealed class BackupWalkTests : IAsyncLifetime
                 await world.RollBackAsync(guest.Name);
                 break;
             default:
-                var archives = GuestArchives.In(world.Catalog).OrderBy(archive => archive.File, StringComparer.Ordinal).ToList();
+                var archives = ArchiveFolder.In(world.Catalog).OrderBy(archive => archive.File, StringComparer.Ordinal).ToList();
                 await RestoreAsync(archives[random.Next(archives.Count)]);
                 break;
         }
@@ -108,7 +108,7 @@ public sealed class BackupWalkTests : IAsyncLifetime
         };
         await command.RunAsync(context => world.BackUpAsync(request, context, domain));
         await world.ExpireTransfersAsync();
-        foreach (var archive in GuestArchives.In(world.Catalog).Where(archive => archive.Checkpoint == request.Work.Checkpoint))
+        foreach (var archive in ArchiveFolder.In(world.Catalog).Where(archive => archive.Checkpoint == request.Work.Checkpoint))
         {
             if (!request.IsAutomatic)
             {

@@ -172,7 +172,7 @@ sealed class BackupWorld : IAsyncDisposable
         await new GuestRestore(Use(context), await GuestSource.FindAsync(Last, Backups, guest, checkpoint, null), copy).RunAsync(null);
 
     public async Task<DefinitionReply> RollBackAsync(string guest, string? checkpoint = null, WorkflowContext? context = null) =>
-        await new GuestRollback(Use(context), await GuestSource.FindAsync(Last, Backups, guest, checkpoint, null)).RunAsync(null);
+        await new RestoreInPlace(Use(context), await GuestSource.FindAsync(Last, Backups, guest, checkpoint, null)).RunAsync(null);
 
     public BackupInspection Inspect() => new(Use(null), Catalog);
 

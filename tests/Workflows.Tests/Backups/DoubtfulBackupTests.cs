@@ -96,12 +96,12 @@ public sealed class DoubtfulBackupTests
     {
         await using var world = await BackupWorld.StartAsync();
         await BackUpAsEarlierReleaseAsync(world, "former", backup => backup with { Alias = "former", Volume = Branch });
-        var outdated = GuestArchives.Read(world.Backups, Assert.Single(world.Catalog.ArchiveFiles));
+        var outdated = ArchiveFolder.Read(world.Backups, Assert.Single(world.Catalog.ArchiveFiles));
         await world.WriteAsync(world.Guests[0]);
         await world.BackUpAsync(world.Nightly("tue"));
         var newer = world.Catalog.All.Single(one => one.Manifest.Checkpoint == "tue");
         await StoreAsync(newer.File, newer.Manifest with { Disk = null, Taken = newer.Manifest.Taken.AddDays(1) });
-        GuestArchives.Write(newer.Folder, outdated);
+        ArchiveFolder.Write(newer.Folder, outdated);
 
         var refused = await Assert.ThrowsAsync<Refusal>(() => world.RestoreAsync("vm", "copy"));
         await world.RestoreAsync("vm", "copy", "tue");
@@ -127,7 +127,7 @@ public sealed class DoubtfulBackupTests
 
         await world.BackUpAsync(world.Manual("wed", null, "vm-0"));
 
-        var archive = GuestArchives.In(world.Catalog).Single(one => one.Checkpoint == "wed");
+        var archive = ArchiveFolder.In(world.Catalog).Single(one => one.Checkpoint == "wed");
         Assert.Equal(["wed", "tue"], archive.Disks.Select(disk => disk.Checkpoint));
     }
 
@@ -149,11 +149,11 @@ public sealed class DoubtfulBackupTests
         await world.BackUpAsync(world.Nightly("mon"));
         var (file, manifest) = Assert.Single(world.Catalog.All);
         await StoreAsync(file, change(manifest with { Disk = null }));
-        var stored = Assert.Single(GuestArchives.In(world.Catalog));
-        var archive = GuestArchives.Read(world.Backups, stored.File);
+        var stored = Assert.Single(ArchiveFolder.In(world.Catalog));
+        var archive = ArchiveFolder.Read(world.Backups, stored.File);
         var source = archive.Definition.Disks[0].Element.Element("source")!;
         source.SetAttributeValue("alias", alias);
         source.AddAfterSelf(readOnly ? new XElement("readonly") : null);
-        GuestArchives.Write(stored.Folder, archive);
+        ArchiveFolder.Write(stored.Folder, archive);
     }
 }

@@ -401,7 +401,7 @@ public sealed class GuestBackupTests : IAsyncLifetime
     {
         await world.AddGuestAsync("vm", 0, 1);
         await world.BackUpAsync(world.Nightly("mon"));
-        await File.WriteAllTextAsync(GuestArchives.PathOf($"{world.Backups}/mon", "vm"), "torn", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(ArchiveFolder.PathOf($"{world.Backups}/mon", "vm"), "torn", TestContext.Current.CancellationToken);
 
         await world.BackUpAsync(world.Nightly("tue") with { Keep = 1, FullEvery = 1 });
 

@@ -88,7 +88,7 @@ public sealed class LastRunTests : IAsyncLifetime
     async Task<GuestArchive> BackUpAsync()
     {
         await world.BackUpAsync(world.Nightly("mon"));
-        return GuestArchives.Read(world.Backups, Assert.Single(world.Catalog.ArchiveFiles));
+        return ArchiveFolder.Read(world.Backups, Assert.Single(world.Catalog.ArchiveFiles));
     }
 
     void AssertWarned(string fault) => Assert.Contains(world.Notes, note => note.Contains($"the backup of guest 'vm' {fault}"));

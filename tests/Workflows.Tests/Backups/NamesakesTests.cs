@@ -129,6 +129,6 @@ public sealed class NamesakesTests : IAsyncLifetime
         var chosen = chosenAt is null ? null : await RestoreTarget.ReadAsync(context, null, chosenAt, wait: false);
         var namesakes = new Namesakes(context, () => Task.FromResult(chosen));
         var chain = await BackupSet.ChainInAsync(world.Catalog, disk, null, Samples.Attached(), DateTimeOffset.UtcNow, namesakes);
-        return GuestArchives.CheckpointOf(chain[^1]);
+        return ArchiveFolder.CheckpointOf(chain[^1]);
     }
 }

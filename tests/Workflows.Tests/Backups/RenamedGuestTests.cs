@@ -115,7 +115,7 @@ public sealed class RenamedGuestTests : IAsyncLifetime
     {
         web.Name = "archive";
         await world.BackUpAsync(world.Nightly("tue"));
-        await File.WriteAllTextAsync(GuestArchives.PathOf($"{world.Backups}/tue", "archive"), "x", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(ArchiveFolder.PathOf($"{world.Backups}/tue", "archive"), "x", TestContext.Current.CancellationToken);
 
         Assert.Equal(RefusalCode.Damaged, (await Assert.ThrowsAsync<Refusal>(() => world.RollBackAsync("archive"))).Code);
 
@@ -142,7 +142,7 @@ public sealed class RenamedGuestTests : IAsyncLifetime
         var source = await GuestSource.FindAsync(context, words[0], words[1], ValueOf("--checkpoint"), null);
         if (words.Contains("--in-place"))
         {
-            await new GuestRollback(context, source).RunAsync(null);
+            await new RestoreInPlace(context, source).RunAsync(null);
             return;
         }
         await new GuestRestore(context, source, ValueOf("--name")).RunAsync(null);

@@ -74,7 +74,7 @@ public sealed class RetentionPlanTests
         Assert.Equal(deleted, string.Join(' ', plan.Unneeded.Select(one => one.Manifest.Id)));
     }
 
-    static Guests.Definitions.ArchivedDisk Entry(VolumeReply disk, string checkpoint) =>
+    static Guests.Store.ArchivedDisk Entry(VolumeReply disk, string checkpoint) =>
         new($"vd{disk.Slot}", disk.Image, checkpoint, checkpoint, $"{disk.Alias}.qcow2");
 
     static StoredArchive Archive(string checkpoint) =>

@@ -7,7 +7,7 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>The files <c>DIRECTORY/CHECKPOINT/GUEST.guest.tar</c>, or <c>GUEST.UUID.guest.tar</c> for a second guest of a name.</summary>
-static class GuestArchives
+static class ArchiveFolder
 {
     public const string Suffix = ".guest.tar";
 

@@ -9,7 +9,7 @@ using OvirtSpm.Linux.Processes;
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>Ends the run of a guest whose QEMU has exited, and releases its disks.</summary>
-sealed class GuestStop(AttachmentService disks, ManagedDisks managed, SavedGuests saved, GuestDefinitions definitions)
+sealed class ExitedGuests(AttachmentService disks, ManagedDisks managed, SavedGuests saved, GuestDefinitions definitions)
 {
     readonly LiveHost host = disks.Host;
 

@@ -7,7 +7,7 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Stores records that come from a backup or from another domain. Repeating an interrupted request completes it.</summary>
-sealed class GuestRestoration(
+sealed class RecordRestoration(
     DefinitionStore store, GuestLocator locator, DiskSources sources, RunDisks runDisks, DefinitionGate gate, KeptGuests kept,
     GuestFolder folder)
 {

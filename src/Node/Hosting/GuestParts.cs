@@ -5,7 +5,7 @@ using OvirtSpm.Guests.Live;
 namespace OvirtSpm.Node.Hosting;
 
 /// <summary>The services that operate on this host's running guests: live tasks, attachments and the libvirt integration.</summary>
-sealed record GuestOperations(
+sealed record GuestParts(
     GuestTasks Tasks, TaskRecovery Recovery, ManagedDisks Attachments, LibvirtGuests Libvirt, IdleAttachments Idle)
 {
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(

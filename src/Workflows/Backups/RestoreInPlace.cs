@@ -8,7 +8,7 @@ namespace OvirtSpm.Workflows.Backups;
 /// The guest's record blocks starts from before the first disk is replaced until the archive is stored, so the guest never runs on a
 /// mixture. A new volume's UUID ends with a key of that attempt, by which a repetition recognizes the disks that are complete.
 /// </remarks>
-sealed class GuestRollback(WorkflowContext context, GuestSource source)
+sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
 {
     readonly string uuid = $"{source.Archive.Definition.Uuid}";
     GuestArchive archive = source.Archive;

@@ -7,7 +7,7 @@ namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>The definition of a guest that is restored beside its original. It shares nothing that only one guest can have.</summary>
 /// <param name="note">Receives each change that the user could miss.</param>
-sealed class GuestCopy(string name, Action<string> note)
+sealed class CopiedDefinition(string name, Action<string> note)
 {
     static readonly XName[] CharacterDevices = ["serial", "console", "parallel", "channel"];
     static readonly XName[] PortAttributes = ["port", "tlsPort", "websocket"];

@@ -4,7 +4,7 @@ using OvirtSpm.Workflows.Backups;
 
 namespace OvirtSpm.Workflows.Tests.Backups;
 
-public sealed class GuestCopyTests
+public sealed class CopiedDefinitionTests
 {
     [Theory]
     [InlineData("<graphics type='vnc' port='5911' autoport='no' websocket='5700'/>",
@@ -25,7 +25,7 @@ public sealed class GuestCopyTests
         List<string> notes = [];
         var original = DomainXml.Parse($"<domain><name>db</name><uuid>{Guid.AllBitsSet}</uuid><devices>{device}</devices></domain>");
 
-        var copy = new GuestCopy("test", notes.Add).Of(original);
+        var copy = new CopiedDefinition("test", notes.Add).Of(original);
 
         Assert.Equal(Tags(XElement.Parse(expected)), Tags(copy.Root.Element("devices")!.Elements().Single()));
         Assert.Equal(noted is null ? 0 : 1, notes.Count);
@@ -42,7 +42,7 @@ public sealed class GuestCopyTests
             <interface type='server'><source port='5558'/></interface></devices></domain>
             """);
 
-        var card = Assert.Single(new GuestCopy("test", notes.Add).Of(original).Root.Descendants("interface"));
+        var card = Assert.Single(new CopiedDefinition("test", notes.Add).Of(original).Root.Descendants("interface"));
 
         Assert.Equal("profileid", Assert.Single(card.Descendants("parameters").Attributes()).Name);
         Assert.Contains("type server", Assert.Single(notes), StringComparison.Ordinal);

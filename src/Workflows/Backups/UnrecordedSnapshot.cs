@@ -6,7 +6,7 @@ namespace OvirtSpm.Workflows.Backups;
 /// <summary><c>spm snapshot create --guest</c>: takes one snapshot of a guest's disks, without a record, whether it runs or not.</summary>
 /// <param name="url">A node of the domain; null for an offline command, which is refused.</param>
 /// <param name="on">The guest's host; null for that of the node.</param>
-sealed class GuestSnapshot(WorkflowContext context, string? url, string? on)
+sealed class UnrecordedSnapshot(WorkflowContext context, string? url, string? on)
 {
     /// <summary>Like <see cref="RunAsync"/>, in whichever of the context's domains the guest has disks.</summary>
     public async Task<TaskReply> RunEverywhereAsync(GuestWork.Snapshot work)
@@ -14,7 +14,7 @@ sealed class GuestSnapshot(WorkflowContext context, string? url, string? on)
         var domains = await GuestDomains.FindAsync(context, work.Guest!, on);
         if (domains.Count < 2)
         {
-            return await new GuestSnapshot(context, domains.Select(one => one.Domain.Url).FirstOrDefault(url), on).RunAsync(work);
+            return await new UnrecordedSnapshot(context, domains.Select(one => one.Domain.Url).FirstOrDefault(url), on).RunAsync(work);
         }
         var volumes = domains.SelectMany(one => one.Value!).ToHashSet();
         var disks = (await PoolDisks.ReadAsync(context)).All.Where(disk => volumes.Contains(disk.Top.Volume)).ToList();

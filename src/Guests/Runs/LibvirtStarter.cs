@@ -5,7 +5,7 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>Defines a registered guest in this host's libvirt, and starts it.</summary>
-sealed class GuestStarts(LiveHost host, DefinitionSteps steps, GuestRuns runs, GuestFolder folder)
+sealed class LibvirtStarter(LiveHost host, DefinitionSteps steps, GuestRuns runs, GuestFolder folder)
 {
     public async Task<DefinitionReply> StartAsync(string guest, bool isRestart)
     {

@@ -10,7 +10,7 @@ using OvirtSpm.Guests.Saves;
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>The hook's <c>prepare</c> call: checks and attaches the disks of a domain that starts, migrates in or is restored.</summary>
-sealed class GuestStart(
+sealed class PrepareCall(
     AttachmentService disks, DomainDisks poolDisks, GuestAttachments attachments, SavedGuests saved, GuestDefinitions definitions)
 {
     static readonly TimeSpan MigrationNoteLasts = TimeSpan.FromMinutes(10), ResumeNoteLasts = TimeSpan.FromMinutes(2);

@@ -8,8 +8,8 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Guests.Control;
 
 /// <summary>Carries out the steps that clones, snapshots, reverts and deletions need of a guest's record.</summary>
-sealed class GuestRecords(
-    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, GuestRestoration restoration, GuestRemoval removal,
+sealed class RecordSteps(
+    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, RecordRestoration restoration, LocalRemoval removal,
     LocalTidying tidying, GuestFolder folder)
 {
     public async Task<RecordStepReply> StepAsync(RegisteredGuest guest, RecordStep step)

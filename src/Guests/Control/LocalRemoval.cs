@@ -7,7 +7,7 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Guests.Control;
 
 /// <summary>Removes what this host has of a guest that is being deleted, so that a later guest of that name inherits nothing.</summary>
-sealed class GuestRemoval(LiveHost host, GuestRestoration restoration, LocalDefinitions local, KeptGuests kept, GuestFolder folder)
+sealed class LocalRemoval(LiveHost host, RecordRestoration restoration, LocalDefinitions local, KeptGuests kept, GuestFolder folder)
 {
     /// <summary>H33: takes the steps of <see cref="UndefineAsync"/> that can be refused, and removes nothing.</summary>
     public Task CheckAsync(RegisteredGuest guest) => PrepareAsync(guest);

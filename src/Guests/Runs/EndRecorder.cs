@@ -6,7 +6,7 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>Turns the end of a run on this host into what the guest's record wants afterwards.</summary>
-sealed class RunEnds(LiveHost host, DefinitionStore store, GuestFolder folder, Func<bool> isHostStopping)
+sealed class EndRecorder(LiveHost host, DefinitionStore store, GuestFolder folder, Func<bool> isHostStopping)
 {
     /// <summary>If this node still runs after that time, its host is not shutting down any more.</summary>
     static readonly TimeSpan ShutdownTime = TimeSpan.FromMinutes(10);

@@ -1,7 +1,7 @@
 using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Store;
 
-namespace OvirtSpm.Guests.Restarts;
+namespace OvirtSpm.Guests.Runs;
 
 /// <summary>A registered guest that should run, or whose record still has an open run.</summary>
 /// <param name="Run">The id of its last run.</param>

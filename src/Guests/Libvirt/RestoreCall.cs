@@ -5,7 +5,7 @@ using OvirtSpm.Guests.Saves;
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>G7: the hook's <c>restore</c> call, which comes before the <c>prepare</c> call of a saved guest.</summary>
-sealed class GuestResume(AttachmentService disks, DomainDisks poolDisks, DiskElements elements, GuestStop stop, SavedGuests saved)
+sealed class RestoreCall(AttachmentService disks, DomainDisks poolDisks, DiskElements elements, ExitedGuests stop, SavedGuests saved)
 {
     /// <returns>The saved domain's disk elements, with the chains that the disks have now.</returns>
     /// <exception cref="Refusal">A disk is gone, or may have changed since the save.</exception>
