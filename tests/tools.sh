@@ -18,7 +18,7 @@ policy_mark='# placed by ovirt-spm while it installs packages'
 
 # The package that brings each command on Debian.
 declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-utils [qemu-storage-daemon]=qemu-system-common [lvs]=lvm2
-    [gpg]='gpg gpg-agent' [debugfs]=e2fsprogs [npm]=npm
+    [gpg]='gpg gpg-agent' [debugfs]=e2fsprogs [npm]=npm [tsc]=node-typescript
     [thin_check]=thin-provisioning-tools [ip]=iproute2 [losetup]=mount [dbus-daemon]=dbus-daemon [dbus-send]=dbus-bin [curl]=curl
     [chromium]=chromium [mkfs.btrfs]=btrfs-progs [mkfs.ext4]=e2fsprogs [strace]=strace [gcc]='gcc libc6-dev' [ps]=procps [zsh]=zsh
     [mkfs.xfs]=xfsprogs [bindfs]=bindfs [bzip2]=bzip2 [zip]=zip [afl-fuzz]=afl++ [jq]=jq [tmux]=tmux

@@ -36,8 +36,7 @@ static class TextRules
         var error = (slot with { Description = DiskAlias.Describe(alias) }).Longest().Write(new byte[SlotGeometry.TextBytes]);
         if (error != SlotError.None)
         {
-            throw Refusal.Invalid($"alias '{Shown(alias)}' of {alias.Length} characters does not fit in the volume's slot "
-                + $"({Explanation.Of(error, "")}). Choose a shorter one.");
+            throw Refusal.Invalid($"the name '{Shown(alias)}' is too long, with {alias.Length} characters. Choose a shorter one.");
         }
     }
 

@@ -8,21 +8,18 @@ namespace OvirtSpm.Api.Http;
 /// <summary>The routes of the web UI: its files, its live data and the login session.</summary>
 static class PageRoutes
 {
-    static readonly TimeSpan RefreshLimit = TimeSpan.FromSeconds(2);
-
     public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
-        var readings = new LiveReadings(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
+        var viewers = new LiveViewers(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
         if (options.Loops is { } loops)
         {
-            _ = readings.Space.RecordAsync(loops, app.Lifetime.ApplicationStopping);
+            _ = viewers.Space.RecordAsync(loops, app.Lifetime.ApplicationStopping);
         }
         var page = app.MapGroup("").ExcludeFromDescription();
-        page.MapGet("/v1/live", Role.Viewer, (HttpContext http) => LiveStream.SendAsync(http, readings, UserRow(http)));
+        page.MapGet("/v1/live", Role.Viewer, (HttpContext http) => LiveStream.SendAsync(http, viewers, UserRow(http)));
         page.MapGet("/v1/live/fresh", Role.Operator, async () =>
         {
-            // A host or a LUN that hangs must not delay the message of success.
-            await Task.WhenAny(readings.RefreshAsync(), Task.Delay(RefreshLimit));
+            await (viewers.Readings?.RefreshAsync() ?? Task.CompletedTask);
             return Results.NoContent();
         });
         page.MapGet("/v1/live/size", Role.Viewer, (string? text, long? from) => TypedSize.Read(text ?? "", from ?? 0));

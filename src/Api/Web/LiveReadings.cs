@@ -3,9 +3,13 @@ using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Web;
 
-/// <summary>Polls the pool for the web UI. All viewers share the results, and polling stops when there are none.</summary>
-sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
+/// <summary>Polls the pool for the web UI, until it is disposed.</summary>
+sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clock) : IDisposable
 {
+    const string Hosts = "the hosts", Spm = "the SPM", Others = "other hosts", Volumes = "the volumes", Events = "the events";
+
+    const string NotRead = "the first reading is still running";
+
     /// <summary>This node's state comes from memory, so it can be polled often enough to show disks growing.</summary>
     static readonly TimeSpan OwnInterval = TimeSpan.FromSeconds(1);
 
@@ -29,112 +33,74 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     /// <summary>Caps the pause, because one read that hung does not predict the next.</summary>
     static readonly TimeSpan LongestVolumesPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>A LUN that takes longer than this is shown as unresponsive.</summary>
-    static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
+    /// <summary>A LUN that takes longer than this is shown as unresponsive. A listing takes as long as the pool is large.</summary>
+    static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3), ListingTimeout = TimeSpan.FromSeconds(20);
 
     static readonly EventsRequest LastEvents = new(Limit: 15);
 
-    readonly Lock gate = new(), drawing = new();
+    readonly Lock drawing = new();
     readonly ConcurrentDictionary<int, HostAnswer> answers = [];
     readonly ConcurrentDictionary<int, HostLoadReply?> loads = [];
-    readonly ConcurrentDictionary<string, string> troubles = [];
+    readonly ConcurrentDictionary<string, string> troubles =
+        new() { [Hosts] = NotRead, [Spm] = NotRead, [Others] = NotRead, [Volumes] = NotRead };
     readonly LostGuests lost = new();
     readonly SemaphoreSlim listing = new(1);
-    IReadOnlyList<HostReply>? hosts;
+    readonly CancellationTokenSource ended = new();
+    readonly long startedAt = clock.GetTimestamp();
+    IReadOnlyList<HostReply> hosts = pool.KnownHosts();
     DiskIndex? disks;
-    TaskCompletionSource drawn = new();
-    CancellationTokenSource? reading;
-    long volumesNext;
-    int viewers, self;
+    TimeSpan volumesPause = VolumesInterval;
+    long drawnAt = clock.GetTimestamp();
 
     public LiveRows Rows { get; } = new();
 
-    public SpaceHistory Space { get; } = new(pool, clock);
+    /// <summary>Not even this node's own state can be read, so the rows cannot tell that they are old.</summary>
+    public bool IsStuck => clock.GetElapsedTime(drawnAt) > 3 * ReadTimeout;
 
-    /// <summary>Keeps the rows up to date until the result is disposed.</summary>
-    public IDisposable Subscribe()
+    public static LiveReadings Start(IPoolSource pool, SpaceHistory space, TimeProvider clock)
     {
-        lock (gate)
-        {
-            if (viewers++ == 0)
-            {
-                var stop = (reading = new CancellationTokenSource()).Token;
-                (hosts, drawn) = (null, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-                _ = Task.Run(() => ReadAsync(stop), CancellationToken.None);
-            }
-        }
-        return new Subscription(this);
+        var readings = new LiveReadings(pool, space, clock);
+        _ = Task.Run(readings.ReadAsync);
+        return readings;
     }
 
     /// <summary>Reads at once what a user's change may have altered, so that the page shows it together with the success.</summary>
-    public async Task RefreshAsync()
+    /// <remarks>A host or a LUN that hangs delays that only until the page can report it.</remarks>
+    public Task RefreshAsync() => Task.WhenAll(
+        WaitAsync(TryAsync(Volumes, ReadVolumesAsync), ListingTimeout),
+        WaitAsync(Task.WhenAll(TryAsync(Hosts, ReadHostsAsync), TryAsync(Others, () => AskAsync(_ => true))), ReadTimeout));
+
+    public void Dispose() => ended.Cancel();
+
+    async Task ReadAsync()
     {
-        if (Volatile.Read(ref viewers) > 0)
-        {
-            await TryAsync("the hosts", ReadHostsAsync);
-            await Task.WhenAll(
-                TryAsync("the volumes", ReadVolumesAsync), TryAsync("the SPM", () => AskAsync(host => host.Role == "spm", default)));
-        }
+        _ = RepeatAsync("this node", () => OwnInterval, () => Task.CompletedTask);
+        _ = RepeatAsync(Events, () => RecordsInterval, ReadEventsAsync);
+        _ = RepeatAsync(Volumes, () => volumesPause, ReadVolumesAsync);
+        // The other hosts' addresses are in their records.
+        var first = TryAsync(Hosts, ReadHostsAsync);
+        await WaitAsync(first, ReadTimeout);
+        _ = RepeatAsync(Spm, () => LeaderInterval, () => AskAsync(host => host.Role == "spm"));
+        _ = RepeatAsync(Others, () => OthersInterval, () => AskAsync(host => host.Role != "spm"));
+        await first;
+        await PauseAsync(RecordsInterval);
+        await RepeatAsync(Hosts, () => RecordsInterval, ReadHostsAsync);
     }
 
-    void Unsubscribe()
+    async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read)
     {
-        lock (gate)
-        {
-            if (--viewers == 0)
-            {
-                reading!.Cancel();
-                _ = ForgetAsync(reading);
-            }
-        }
-    }
-
-    async Task ForgetAsync(CancellationTokenSource ended)
-    {
-        // Keep the rows until the next volume listing is due, so that reloading the page does not cause an extra one.
-        await Task.Delay(VolumesPause(), clock);
-        lock (gate)
-        {
-            if (reading == ended)
-            {
-                Rows.Clear();
-                answers.Clear();
-                disks = null;
-            }
-        }
-    }
-
-    Task ReadAsync(CancellationToken stop) => Task.WhenAll(
-        RepeatAsync("the hosts", () => RecordsInterval, ReadHostsAsync, stop),
-        RepeatAsync("this node", () => OwnInterval, AwaitHostsAsync, stop),
-        RepeatAsync("the SPM", () => LeaderInterval, () => AskAsync(host => host.Role == "spm", stop), stop),
-        RepeatAsync("other hosts", () => OthersInterval, () => AskAsync(host => host.Role != "spm", stop), stop),
-        RepeatAsync("the events", () => RecordsInterval, ReadEventsAsync, stop),
-        RepeatVolumesAsync(stop));
-
-    async Task ReadHostsAsync()
-    {
-        hosts = await OfLunAsync("the hosts", pool.HostsAsync());
-        loads[pool.Own().Status.HostId] = await pool.LoadAsync(null);
-    }
-
-    async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read, CancellationToken stop)
-    {
-        while (!stop.IsCancellationRequested)
+        while (!ended.IsCancellationRequested)
         {
             await TryAsync(what, read);
-            await WaitAsync(pace(), stop);
+            await PauseAsync(pace());
         }
     }
 
-    async Task RepeatVolumesAsync(CancellationToken stop)
-    {
-        // A viewer may have reconnected before the next listing is due.
-        await WaitAsync(VolumesPause(), stop);
-        await RepeatAsync("the volumes", VolumesPause, ReadVolumesAsync, stop);
-    }
+    async Task PauseAsync(TimeSpan time) =>
+        await Task.Delay(time, clock, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    async Task WaitAsync(TimeSpan time, CancellationToken stop) => await Task.Delay(time, clock, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    async Task WaitAsync(Task work, TimeSpan limit) =>
+        await work.WaitAsync(limit, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     async Task TryAsync(string what, Func<Task> read)
     {
@@ -157,59 +123,47 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     /// </summary>
     async Task<T> OfLunAsync<T>(string what, Task<T> read)
     {
-        try
+        var limit = what == Volumes ? ListingTimeout : ReadTimeout;
+        await WaitAsync(read, limit);
+        if (!read.IsCompleted)
         {
-            return await read.WaitAsync(ReadTimeout, clock);
+            troubles[what] = $"the LUN has not responded for {limit.TotalSeconds:0} s";
         }
-        catch (TimeoutException)
-        {
-            troubles[what] = $"the LUN has not responded for {ReadTimeout.TotalSeconds:0} s";
-            return await read;
-        }
-    }
-
-    /// <summary>
-    /// Delays the first update until the hosts have been read. If the LUN does not respond, only this node's data is shown.
-    /// </summary>
-    async Task AwaitHostsAsync()
-    {
-        if (hosts is null)
-        {
-            await drawn.Task.WaitAsync(ReadTimeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            hosts ??= [];
-        }
+        return await read;
     }
 
     void Draw()
     {
         lock (drawing)
         {
-            if (hosts is null)
+            // The first picture waits a little for all readings. Later, health reports the missing ones.
+            if (troubles.Values.Contains(NotRead) && clock.GetElapsedTime(startedAt) < ReadTimeout)
             {
                 return;
             }
             var own = pool.Own();
-            self = own.Status.HostId;
-            answers[self] = new HostAnswer(own, null);
-            var answered = answers.ToDictionary();
+            var running = hosts.Where(HostAnswer.MayAnswer).Select(host => host.HostId);
+            var answered = answers.IntersectBy(running, one => one.Key).ToDictionary();
+            answered[own.Status.HostId] = new HostAnswer(own, null);
             var state = new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() };
+            Rows.Put("history", space.Samples);
             PoolPicture.Draw(Rows, state, lost.Update(state), loads);
-            Rows.Put("history", Space.Samples);
+            drawnAt = clock.GetTimestamp();
         }
-        drawn.TrySetResult();
     }
 
-    async Task AskAsync(Func<HostReply, bool> filter, CancellationToken stop)
+    async Task ReadHostsAsync()
     {
-        await drawn.Task;
-        var asked = (hosts ?? []).Where(host => host.HostId != self && filter(host)).ToList();
-        await HostAnswer.ForEachAsync(asked, async host =>
+        hosts = await OfLunAsync(Hosts, pool.HostsAsync());
+        loads[pool.Own().Status.HostId] = await pool.LoadAsync(null);
+    }
+
+    Task AskAsync(Func<HostReply, bool> filter)
+    {
+        var self = pool.Own().Status.HostId;
+        return HostAnswer.ForEachAsync(hosts.Where(host => host.HostId != self && filter(host)), async host =>
         {
-            if (stop.IsCancellationRequested)
-            {
-                return;
-            }
-            if (await HostAnswer.AskAsync(pool, host, clock) is not { } answer)
+            if (ended.IsCancellationRequested || await HostAnswer.AskAsync(pool, host, clock) is not { } answer)
             {
                 answers.TryRemove(host.HostId, out var _);
                 loads.TryRemove(host.HostId, out var _);
@@ -221,11 +175,11 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
     }
 
     async Task<bool> HasLeftAsync(HostReply host) =>
-        await OfLunAsync("the hosts", pool.HeldHostIdsAsync()) is { } held && !held.Contains(host.HostId);
+        await OfLunAsync(Hosts, pool.HeldHostIdsAsync()) is { } held && !held.Contains(host.HostId);
 
     async Task ReadEventsAsync()
     {
-        var events = await OfLunAsync("the events", pool.EventsAsync(LastEvents));
+        var events = await OfLunAsync(Events, pool.EventsAsync(LastEvents));
         var names = disks?.Names ?? VolumeNames.None;
         Rows.Put("events", events.Select(one => one with { Text = names.Apply(one.Text, isPast: true) }).ToList());
     }
@@ -236,9 +190,8 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
         var began = clock.GetTimestamp();
         try
         {
-            // This takes as long as the pool is large. The reading of the hosts reveals storage that hangs.
-            var volumes = await ListVolumesAsync();
-            var registered = await pool.DefinitionsAsync();
+            var volumes = await OfLunAsync(Volumes, ListVolumesAsync());
+            var registered = await OfLunAsync(Volumes, pool.DefinitionsAsync());
             disks = new DiskIndex(volumes);
             Rows.Put("registered", registered.Select(guest => ($"{guest.Uuid}", (object)guest)));
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
@@ -246,9 +199,8 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
         finally
         {
             listing.Release();
-            var pause = Math.Clamp(
-                clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesInterval.TotalSeconds, LongestVolumesPause.TotalSeconds);
-            volumesNext = clock.GetTimestamp() + (long)(pause * clock.TimestampFrequency);
+            volumesPause = TimeSpan.FromSeconds(Math.Clamp(
+                clock.GetElapsedTime(began).TotalSeconds * VolumesShare, VolumesInterval.TotalSeconds, LongestVolumesPause.TotalSeconds));
         }
     }
 
@@ -258,14 +210,5 @@ sealed class LiveReadings(IPoolSource pool, TimeProvider clock)
         var volumes = await pool.VolumesAsync(disks is null ? new ListVolumesRequest() : ListVolumesRequest.WithoutSizes);
         var hasRested = volumes.Any(volume => volume.ActiveOn is [] && disks?.Find(volume.Volume)?.ActiveOn is [_, ..]);
         return hasRested && pool.Own().Status.Kind == "file" ? await pool.VolumesAsync(new ListVolumesRequest()) : volumes;
-    }
-
-    TimeSpan VolumesPause() => clock.GetElapsedTime(clock.GetTimestamp(), volumesNext) is var left && left > TimeSpan.Zero ? left : TimeSpan.Zero;
-
-    sealed class Subscription(LiveReadings readings) : IDisposable
-    {
-        LiveReadings? owner = readings;
-
-        public void Dispose() => Interlocked.Exchange(ref owner, null)?.Unsubscribe();
     }
 }

@@ -48,15 +48,6 @@ sealed class LiveRows
 
     public void Put(string kind, object value) => Put(kind, [("", value)]);
 
-    /// <summary>Drops all rows. Call it only when there are no viewers.</summary>
-    public void Clear()
-    {
-        lock (gate)
-        {
-            kinds.Clear();
-        }
-    }
-
     /// <param name="seen">The last version that the viewer has seen; 0 returns all rows.</param>
     /// <returns>
     /// The current version, and a JSON list of <c>[kind, name, value]</c>, or null if nothing has changed. A deleted row has no value.

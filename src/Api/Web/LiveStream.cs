@@ -15,7 +15,7 @@ static class LiveStream
     static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(2);
 
     /// <param name="first">The initial row, which is specific to this viewer.</param>
-    public static async Task SendAsync(HttpContext context, LiveReadings readings, string first)
+    public static async Task SendAsync(HttpContext context, LiveViewers viewers, string first)
     {
         // On shutdown, the server waits for open requests. Close the stream so that it does not delay that.
         var closing = context.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? CancellationToken.None;
@@ -23,12 +23,12 @@ static class LiveStream
         context.Response.ContentType = "text/event-stream";
         context.Response.Headers.CacheControl = "no-store";
         context.Response.Headers.XContentTypeOptions = "nosniff";
+        var readings = viewers.Enter();
         try
         {
             await using var body = Compress(context);
             await WriteAsync(body, first, ended.Token);
-            using var subscription = readings.Subscribe();
-            for (var seen = 0L; !ended.IsCancellationRequested;)
+            for (var seen = 0L; !ended.IsCancellationRequested && !readings.IsStuck;)
             {
                 await Task.WhenAny(readings.Rows.NewsSince(seen), Task.Delay(KeepAliveInterval, ended.Token));
                 await Task.Delay(BatchDelay, ended.Token);
@@ -39,6 +39,10 @@ static class LiveStream
         catch (Exception gone) when (gone is OperationCanceledException or IOException)
         {
             // The user closed the page, or the node is stopping.
+        }
+        finally
+        {
+            _ = viewers.LeaveAsync();
         }
     }
 

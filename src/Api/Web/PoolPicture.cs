@@ -12,24 +12,22 @@ static class PoolPicture
     public static void Draw(LiveRows rows, PoolState pool, List<HostReport> lost, IReadOnlyDictionary<int, HostLoadReply?> loads)
     {
         var (own, hosts, answers) = (pool.Own.Status, pool.Hosts, pool.Answers);
-        var reports = answers.Where(answer => answer.Value.Report is not null).Select(answer => answer.Value.Report!)
-            .OrderBy(report => report.Status.HostId).ToList();
-        var leader = reports.Find(report => report.Status.Role == HostReport.Leading);
-        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind));
+        var reports = pool.Reports.OrderBy(report => report.Status.HostId).ToList();
+        var space = reports.Find(report => report.Status.Role == HostReport.Leading)?.Status.Space;
         rows.Put("health", ProblemList.Of(pool));
         rows.Put("hosts", hosts.Where(host => OfflineHostIds.IsListed(host) && !HostRemoval.IsHolder(host.Name)).Select(host =>
             ($"{host.HostId}",
-                (object)HostRow.Of(host, answers.GetValueOrDefault(host.HostId), own, loads.GetValueOrDefault(host.HostId)))));
+                (object)HostRow.Of(host with { Name = pool.NameOf(host) }, answers.GetValueOrDefault(host.HostId), own, loads.GetValueOrDefault(host.HostId)))));
         rows.Put("guests", reports.SelectMany(report => Guests(report, null, pool.Names))
             .Concat(lost.SelectMany(report => Guests(report, "unknown", pool.Names))));
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
         rows.Put("tasks", Tasks(reports, pool.Names));
         rows.Put("backups", Backups(reports));
-        if (leader is not null)
-        {
-            rows.Put("space", leader.Status.Space is { } space ? [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })] : []);
-        }
+        rows.Put("space", space is null ? []
+            : [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })]);
+        // The page shows nothing before it has this row, so it comes last.
+        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind, IsCurrent: pool.Unread.Count == 0));
     }
 
     /// <param name="state">Replaces the state that the host has reported.</param>
@@ -85,7 +83,8 @@ static class PoolPicture
     static double? Rounded(double? value) => value is { } exact && exact > 0 && Math.Pow(10, Math.Floor(Math.Log10(exact)) - 1) is var unit ? Math.Round(exact / unit) * unit : value;
 }
 
-sealed record NodeRow(string Domain, string Name, string Role, string Kind);
+/// <param name="IsCurrent">False while a reading fails or hangs, so that some rows are old or missing.</param>
+sealed record NodeRow(string Domain, string Name, string Role, string Kind, bool IsCurrent);
 
 sealed record GuestRow(
     string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks, bool IsLibvirt);

@@ -28,6 +28,18 @@ public sealed class ScriptTests
         Assert.True(code == 0, findings + errors);
     }
 
+    [Fact]
+    [Trait("suite", "product")]
+    public void The_scripts_of_the_web_UI_pass_the_type_check()
+    {
+        Tool.Needs("tsc");
+        const string Options = "--allowJs --checkJs --noEmit --noUnusedLocals --noUnusedParameters --target es2022 --module es2022 "
+            + "--lib es2022,dom,dom.iterable --typeRoots /nonexistent";
+        var scripts = Directory.GetFiles(Clone.At("src/Api/Web/Page"), "*.js");
+        var (code, findings, errors) = Tool.Try("tsc", [.. Options.Split(' '), .. scripts]);
+        Assert.True(code == 0, findings + errors);
+    }
+
     [Theory]
     [InlineData("docs/reference/limits.md", "")]
     [InlineData("docker/alerts.yml", "product")]

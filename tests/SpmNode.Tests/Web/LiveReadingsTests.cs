@@ -11,9 +11,9 @@ public sealed class LiveReadingsTests
 {
     readonly ManualClock clock = new();
     readonly PagePool pool = new();
-    readonly LiveReadings readings;
+    readonly LiveViewers viewers;
 
-    public LiveReadingsTests() => readings = new LiveReadings(new NodePoolSource(pool.Node, pool), clock);
+    public LiveReadingsTests() => viewers = new LiveViewers(new NodePoolSource(pool.Node, pool), clock);
 
     int VolumesRead
     {
@@ -32,53 +32,75 @@ public sealed class LiveReadingsTests
         pool.Leader = 2;
         pool.Refresh();
         using var stop = new CancellationTokenSource();
-        var recording = readings.Space.RecordAsync(new BackgroundLoops(clock, new ListLogger()), stop.Token);
+        var recording = viewers.Space.RecordAsync(new BackgroundLoops(clock, new ListLogger()), stop.Token);
         for (var free = 1; free <= 290; free++)
         {
             pool.Space = pool.Space with { FreeBytes = free };
             await AsyncWait.UntilAsync(() => clock.Timers == 1);
             clock.Pass(TimeSpan.FromMinutes(5));
-            await AsyncWait.UntilAsync(() => readings.Space.Samples is [.., var last] && last.Free == free);
+            await AsyncWait.UntilAsync(() => viewers.Space.Samples is [.., var last] && last.Free == free);
         }
         await stop.CancelAsync();
         await recording;
-        Assert.Equal((288, 3, 0), (readings.Space.Samples.Count, readings.Space.Samples[0].Free, VolumesRead));
+        Assert.Equal((288, 3, 0), (viewers.Space.Samples.Count, viewers.Space.Samples[0].Free, VolumesRead));
     }
 
     [Fact]
     public async Task One_reading_serves_all_who_look_and_nobody_costs_nothing()
     {
         Assert.Equal(0, VolumesRead);
-        var lookers = Enumerable.Range(0, 20).Select(_ => readings.Subscribe()).ToList();
+        var readings = Enumerable.Range(0, 20).Select(_ => viewers.Enter()).ToList();
         await AllWaitAsync();
-        Assert.Equal(1, VolumesRead);
-        Assert.Equal(2, pool.OthersAsked);
+        Assert.Equal((1, 2), (VolumesRead, pool.OthersAsked));
 
-        foreach (var looker in lookers)
-        {
-            looker.Dispose();
-            looker.Dispose();
-        }
-        // What is left waits to forget the rows.
-        await AsyncWait.UntilAsync(() => clock.Timers == 1);
-        clock.Pass(TimeSpan.FromHours(1));
-        await AsyncWait.UntilAsync(() => clock.Timers == 0 && readings.Rows.Since(0).Text is null);
-        Assert.Equal(1, VolumesRead);
+        var leaving = Task.WhenAll(readings.Select(_ => viewers.LeaveAsync()));
+        clock.Pass(TimeSpan.FromSeconds(10));
+        await leaving;
+        await AsyncWait.UntilAsync(() => clock.Timers == 0);
+        Assert.Null(viewers.Readings);
     }
 
     [Fact]
-    public async Task The_volumes_are_read_every_few_seconds_however_often_somebody_comes()
+    public async Task A_reload_of_the_page_causes_no_listing_of_the_volumes()
     {
-        for (var before = 0; before < 5; before++)
-        {
-            using var _ = readings.Subscribe();
-            await AllWaitAsync(before);
-        }
-        using var last = readings.Subscribe();
-        await AllWaitAsync(5);
+        viewers.Enter();
+        await AllWaitAsync();
+        _ = viewers.LeaveAsync();
+        using var readings = viewers.Enter();
+        Assert.Contains("scratch", readings.Rows.Since(0).Text);
         Assert.Equal(1, VolumesRead);
         clock.Pass(TimeSpan.FromSeconds(5));
         await AsyncWait.UntilAsync(() => VolumesRead == 2);
+    }
+
+    [Fact]
+    public async Task A_later_viewer_gets_no_row_of_an_earlier_one_and_its_first_picture_has_every_host()
+    {
+        viewers.Enter();
+        await AllWaitAsync();
+        var leaving = viewers.LeaveAsync();
+        clock.Pass(TimeSpan.FromSeconds(10));
+        await leaving;
+        pool.Hosts[1].Guests.Clear();
+        pool.Hosts[2].Warnings.Add(new("care", "2 of 4 paths failed"));
+
+        using var readings = viewers.Enter();
+
+        string? first = null;
+        await AsyncWait.UntilAsync(() => (first = readings.Rows.Since(0).Text)?.Contains("[\"node\"", StringComparison.Ordinal) == true);
+        Assert.Contains("2 of 4 paths failed", first);
+        Assert.DoesNotContain("2/mail", first);
+    }
+
+    [Fact]
+    public async Task The_space_is_not_shown_once_no_SPM_reports_it()
+    {
+        using var readings = viewers.Enter();
+        await AllWaitAsync();
+        Assert.Contains("[\"space\"", readings.Rows.Since(0).Text);
+        pool.Leader = null;
+        clock.Pass(TimeSpan.FromSeconds(1));
+        await AsyncWait.UntilAsync(() => !readings.Rows.Since(0).Text!.Contains("[\"space\"", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -86,7 +108,7 @@ public sealed class LiveReadingsTests
     {
         pool.Hosts[1].Reached = false;
         pool.Hosts[2].Warnings.Add(new("care", "2 of 4 paths failed"));
-        using var looking = readings.Subscribe();
+        using var readings = viewers.Enter();
         await AllWaitAsync();
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text
@@ -98,9 +120,9 @@ public sealed class LiveReadingsTests
     public async Task What_cannot_be_read_is_a_warning_and_the_rest_goes_on()
     {
         pool.Node.Volumes = () => throw new IOException("the LUN does not answer");
-        using var looking = readings.Subscribe();
-        await AllWaitAsync();
-        clock.Pass(TimeSpan.FromSeconds(1));
+        using var readings = viewers.Enter();
+        await AsyncWait.UntilAsync(() => clock.Timers == 6);
+        clock.Pass(TimeSpan.FromSeconds(3));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text && text.Contains(
             "the volumes could not be checked", StringComparison.Ordinal));
     }
@@ -108,22 +130,21 @@ public sealed class LiveReadingsTests
     [Fact]
     public async Task While_the_LUN_does_not_answer_this_host_is_shown_and_the_page_says_why()
     {
-        var silent = new LiveReadings(new SilentLun(new NodePoolSource(pool.Node, pool)), clock);
-        using var looking = silent.Subscribe();
-        await AsyncWait.UntilAsync(() => clock.Timers == 3);
+        using var silent = new LiveViewers(new SilentLun(new NodePoolSource(pool.Node, pool)), clock).Enter();
+        await AsyncWait.UntilAsync(() => clock.Timers == 5);
         Assert.Null(silent.Rows.Since(0).Text);
         clock.Pass(TimeSpan.FromSeconds(3));
-        // This node, the SPM and the others wait for the next time.
-        await AsyncWait.UntilAsync(() => clock.Timers == 3);
+        // This node, the SPM and the others wait for the next time, and the listing for its limit.
+        await AsyncWait.UntilAsync(() => clock.Timers == 4);
         clock.Pass(TimeSpan.FromSeconds(1));
-        await AsyncWait.UntilAsync(() => silent.Rows.Since(0).Text is { } text && text.Contains(
-            "the LUN has not responded for 3 s", StringComparison.Ordinal)
-            && text.Contains("1/db", StringComparison.Ordinal));
+        await AsyncWait.UntilAsync(() => silent.Rows.Since(0).Text is { } text
+            && text.Contains("the LUN has not responded for 3 s", StringComparison.Ordinal)
+            && text.Contains("1/db", StringComparison.Ordinal) && text.Contains("\"isCurrent\":false", StringComparison.Ordinal));
     }
 
     /// <summary>Each of its readings is done and waits for the next time.</summary>
-    /// <param name="left">How often everybody has left: each time something waits to forget the rows.</param>
-    Task AllWaitAsync(int left = 0) => AsyncWait.UntilAsync(() => clock.Timers == 6 + left);
+    Task AllWaitAsync() => AsyncWait.UntilAsync(() => clock.Timers == 6 && viewers.Readings!.Rows.Since(0).Text is { } text
+        && text.Contains("[\"node\"", StringComparison.Ordinal));
 
     sealed class SilentLun(IPoolSource node) : IPoolSource
     {

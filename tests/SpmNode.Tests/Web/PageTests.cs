@@ -26,7 +26,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.GetByRole(AriaRole.Heading).First)
             .ToHaveTextAsync("Guest 'web-1' is paused, and a path to the storage has failed");
         await Expect(page.Locator("#warnings li").Nth(1))
-            .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostbpath-failed");
+            .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostb");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteon 'hostb': no watchdog");
         await Expect(page.Locator("#guests tbody tr").First).ToContainTextAsync("web-1not registeredstorage errora write failedhostc");
     }
@@ -54,6 +54,86 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await served.DisposeAsync();
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("hosta does not answer");
         await Expect(page.GetByRole(AriaRole.Link, new() { Name = "hostb" })).ToHaveAttributeAsync("href", "https://192.0.2.2:7400/");
+    }
+
+    [Fact]
+    public async Task A_page_is_not_live_until_a_new_connection_has_replaced_its_rows()
+    {
+        await using var served = await pool.ServeAsync();
+        var user = new PageUser(await chromium.OpenAsync(served.Url));
+        var page = user.Page;
+        await Expect(page.Locator("#link")).ToHaveTextAsync("live");
+        var (greetings, rows) = (0, "");
+        await page.RouteAsync("**/v1/live", route =>
+        {
+            Interlocked.Increment(ref greetings);
+            return route.FulfillAsync(new() { Body = $$"""data: [["you","",{"role":"viewer"}]{{rows}}]""" + "\n\n" });
+        });
+        await served.DisposeAsync();
+        await Expect(page.Locator("#link")).ToHaveTextAsync("no connection");
+        var seen = await page.EvaluateHandleAsync("""
+            () => {
+              const seen = [], link = document.getElementById('link');
+              new MutationObserver(() => seen.push(link.textContent)).observe(link, { childList: true });
+              return seen;
+            }
+            """);
+
+        await AsyncWait.UntilAsync(() => Volatile.Read(ref greetings) > 2);
+        await Expect(page.Locator("#lost")).ToContainTextAsync("hosta does not answer");
+        Assert.Empty(await seen.JsonValueAsync<string[]>());
+        rows = """,["node","",{"domain":"5d0c1f7e","name":"hosta","role":"joining","kind":"block","isCurrent":false}]""";
+
+        await Expect(page.Locator("#view tbody tr")).ToHaveCountAsync(0);
+        await Expect(page.Locator("#space-part")).ToBeHiddenAsync();
+        Assert.DoesNotContain("live", await seen.JsonValueAsync<string[]>());
+    }
+
+    [Fact]
+    public async Task The_guests_disks_can_be_sorted_with_the_others_and_have_the_sizes_of_the_command_line()
+    {
+        pool.Volumes[1] = pool.Volumes[1] with { VirtualSizeBytes = (2489L << 40) / 1000 };
+        await using var served = await pool.ServeAsync();
+        var user = new PageUser(await chromium.OpenAsync(served.Url));
+        await user.Page.GetByLabel("Include the guests' disks").CheckAsync();
+        await user.ClickAsync("Size");
+        await Expect(user.Page.Locator("#volumes tbody tr").First).ToContainTextAsync("mailguest mailin usehostb2.48 TiB");
+    }
+
+    [Fact]
+    public async Task A_deletion_warns_beforehand_and_a_later_warning_stays_until_it_is_dismissed()
+    {
+        await using var served = await pool.ServeAsync();
+        var user = new PageUser(await chromium.OpenAsync(served.Url));
+        var page = user.Page;
+        await page.Clock.InstallAsync();
+        await page.RouteAsync("**/v1/disks/*", route => route.FulfillAsync(new()
+        {
+            Body = route.Request.Method == "GET" ? """{"uncheckedHosts":["hostc"]}"""
+                : """{"hasEnded":true,"state":"done","deleted":{"freedBytes":0},"details":{"notes":["a warning"]}}""",
+        }));
+        await user.ChooseAsync("scratch", "Delete");
+        await Expect(page.Locator("#ask-text")).ToContainTextAsync("It is unknown whether a guest on hostc needs scratch.");
+        await user.TypeAsync("#ask-name", "scratch");
+        await page.Keyboard.PressAsync("Enter");
+        await Expect(page.Locator("#done")).ToContainTextAsync("A warning.");
+
+        await page.Clock.FastForwardAsync(60_000);
+
+        await Expect(page.Locator("#done")).ToContainTextAsync("A warning.");
+        await page.Keyboard.PressAsync("Escape");
+        await Expect(page.Locator("#done")).ToBeEmptyAsync();
+    }
+
+    [Theory]
+    [InlineData("Operator", "To cut its power, use “Stop” and its choice “Cut its power”")]
+    [InlineData("Viewer", "To cut its power, run 'spm guest stop db --force'")]
+    public async Task Advice_names_a_button_if_the_user_has_it(string role, string shown)
+    {
+        pool.Hosts[0].Warnings.Add(new("care", "To cut its power, run 'spm guest stop db --force'"));
+        await using var served = await pool.ServeAsync(Enum.Parse<Role>(role));
+        var page = await chromium.OpenAsync(served.Url);
+        await Expect(page.Locator("#warnings li")).ToContainTextAsync(shown);
     }
 
     [Fact]

@@ -18,6 +18,7 @@ box.querySelector('form').addEventListener('submit', (event) => { event.preventD
 
 // Fields of `what`:
 //   title, text, code (a command to show), yes (the button's label; without one, the dialog only informs), danger
+//   waits (a text that is shown while the request runs)
 //   name {label, value}; choice {label, options, value} with a list of [value, text]
 //   size {label, value, from, describe(words), isFinal}, where `from` is the size that '+1G' adds to. If choice.hasSize is set, a chosen
 //     value makes the size optional.
@@ -40,7 +41,7 @@ export function confirm(what) {
   }
   followChoice();
   box.showModal();
-  const first = box.querySelector('input:enabled, select:enabled') ?? find(what.danger || !what.yes ? 'ask-no' : 'ask-yes');
+  const first = find(box.querySelector('input:enabled, select:enabled')?.id ?? (what.danger || !what.yes ? 'ask-no' : 'ask-yes'));
   first.focus();
   first.select?.();
 }
@@ -86,7 +87,7 @@ function showBusy(what, isBusy) {
   find('ask-yes').disabled = isBusy;
   say(find('ask-yes'), isBusy ? 'Working…' : what.yes ?? '');
   say(find('ask-no'), isBusy || !what.yes ? 'Close' : 'Not now');
-  say(find('ask-progress'), '');
+  say(find('ask-progress'), (isBusy && what.waits) || '');
 }
 
 async function run(what) {
@@ -103,11 +104,12 @@ async function run(what) {
     const reply = await what.call({ name, choice, bytes, run: (method, path, body) => runTask(method, path, body, report) });
     await Promise.allSettled([ask('GET', '/live/fresh'), readOtherDomains(true)]);
     if (current === what) close();
-    tell([what.done(reply), ...(reply?.details?.notes ?? reply?.warnings ?? []).map((note) => `${plain(note)}.`)].join(' '));
+    const notes = (reply?.details?.notes ?? reply?.warnings ?? []).map((note) => `${plain(note)}.`);
+    tell([what.done(reply), ...notes].join(' '), notes.length > 0);
   } catch (refused) {
     if (!(refused instanceof Refused)) throw refused;
     if (current === what && box.open) say(find('ask-refused'), plain(refused.message));
-    else tell(plain(refused.message));
+    else tell(plain(refused.message), true);
   } finally {
     showBusy(what, false);
     if (box.open && !box.contains(document.activeElement)) find('ask-yes').focus();

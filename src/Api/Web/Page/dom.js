@@ -1,5 +1,6 @@
 // DOM helpers. None of them accepts markup, so user input is always inserted as text.
-export const find = (id) => document.getElementById(id);
+/** @typedef {HTMLInputElement & HTMLDialogElement & HTMLTableElement & HTMLAnchorElement} AnyElement */
+export const find = (id) => /** @type {AnyElement} */ (document.getElementById(id));
 
 export function say(node, text) {
   if (node.textContent !== text) node.textContent = text;
@@ -36,7 +37,7 @@ export function list(parent, items, key, create, draw) {
 
 // An element loses the focus when it moves.
 function move(node, parent, before) {
-  const focused = node.contains(document.activeElement) ? document.activeElement : null;
+  const focused = node.querySelector(':focus');
   parent.insertBefore(node, before);
   focused?.focus({ preventScroll: true });
 }
@@ -60,11 +61,16 @@ export function buttons(cell, actions, describe) {
 
 let fading;
 
-export function tell(text) {
+// A warning or a failure stays until a click or the Escape key dismisses it.
+export function tell(text, stays = false) {
   say(find('done'), text);
+  find('done').classList.toggle('stays', stays);
   clearTimeout(fading);
-  fading = setTimeout(() => say(find('done'), ''), 6000 + 60 * text.length);
+  if (!stays) fading = setTimeout(() => say(find('done'), ''), 6000 + 60 * text.length);
 }
+
+find('done').addEventListener('click', () => tell(''));
+document.addEventListener('keydown', ({ key }) => { if (key === 'Escape' && !document.querySelector('dialog[open]')) tell(''); });
 
 export function bar(node, part) {
   const width = `${Math.min(100, Math.max(0, part * 100)).toFixed(1)}%`;

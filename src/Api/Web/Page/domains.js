@@ -5,42 +5,58 @@ import { chosenDomain } from './node.js';
 import { pool } from './pool.js';
 
 const disksEveryMs = 30000;
-let isFollowing = false, disksReadAt = 0, changed = () => {};
+let isFollowing = false, disksReadAt = 0, polledAt = 0, names = [], changed = () => {}, wake;
 
 // The host's other domains, each with its problems and the reply of its node, if there was one.
 export let otherDomains = [];
 
-// The registered guests and the disks of each other domain, by its name. They stay while it does not answer.
+// The registered guests and the disks of each other domain, by its name. While it does not answer, the guests' states are unknown.
 const elsewhere = new Map();
 
 // Calls changed() after each poll. Stops by itself where there is no gateway, or no valid token.
 export async function followDomains(onChange) {
   changed = onChange;
   if (isFollowing) return;
-  for (isFollowing = true; ; await new Promise((resolve) => setTimeout(resolve, 5000))) {
-    if (document.hidden) continue;
+  for (isFollowing = true; ; await new Promise((resolve) => setTimeout(wake = resolve, 5000))) {
+    if (document.hidden && !pool.isLive) continue;
     try {
-      const responses = await Promise.all(['domain', 'health'].map((route) => fetch(`/v1/pool/${route}`)));
-      if (!responses.every((response) => response.ok)) break;
-      draw(...await Promise.all(responses.map((response) => response.json())));
+      const [domains, verdicts] = await Promise.all(['domain', 'health'].map((route) => get(`/v1/pool/${route}`, 20000)));
+      if ([401, 403, 404].includes(domains.status)) break;
+      draw(await domains.json(), await verdicts.json());
+      polledAt = Date.now();
       changed();
       await readOtherDomains(Date.now() - disksReadAt > disksEveryMs);
     } catch {
-      // The page already shows that the connection is lost.
+      doubtDomains();
+      changed();
     }
   }
   isFollowing = false;
   find('domains').hidden = true;
 }
 
+// A connection to a host that has lost its power stays open for minutes.
+const get = (url, limitMs) => fetch(url, { signal: /** @type {any} */ (AbortSignal).timeout(limitMs) });
+
+const doubted = (guests) => guests.map((guest) => ({ ...guest, state: 'unknown', reason: 'its domain does not answer' }));
+
+// Unless the last poll is recent, what it has read no longer counts.
+export function doubtDomains() {
+  if (!names.length || Date.now() - polledAt < 10000) return;
+  draw(names.map((name) => ({ name, error: 'no answer has come from this host' })), []);
+  for (const known of elsewhere.values()) known.guests = doubted(known.guests);
+  wake?.();
+}
+
 function problemsOf({ reply, error }) {
   const text = `the domain could not be checked: ${error}`;
-  return reply?.problems ?? [{ code: 'unchecked', severity: 'unknown', title: 'a domain does not respond', text, command: 'spm doctor' }];
+  return reply?.problems ?? [{ code: 'unchecked', severity: 'unknown', title: 'a domain could not be checked', text, command: 'spm doctor' }];
 }
 
 function draw(replies, verdicts) {
   const domains = replies.map((domain) =>
     ({ ...domain, problems: problemsOf(verdicts.find(({ name }) => name === domain.name) ?? domain) }));
+  names = replies.map(({ name }) => name);
   find('domains').hidden = false;
   otherDomains = domains.filter(({ name }) => name !== (chosenDomain ?? domains[0].name));
   list(find('domains'), domains, ({ name }) => name, () => make('a', '', make('strong'), make('span')),
@@ -58,12 +74,12 @@ function draw(replies, verdicts) {
 
 export async function readOtherDomains(withDisks) {
   if (withDisks) disksReadAt = Date.now();
-  await Promise.all(otherDomains.filter(({ reply }) => reply).map(async ({ name }) => {
-    const read = (route) => fetch(`/v1/domains/${encodeURIComponent(name)}/${route}`, { signal: AbortSignal.timeout(5000) })
+  await Promise.all(otherDomains.map(async ({ name, reply }) => {
+    const read = (route) => reply && get(`/v1/domains/${encodeURIComponent(name)}/${route}`, 5000)
       .then((response) => (response.ok ? response.json() : null)).catch(() => null);
     const [guests, volumes] = await Promise.all([read('definitions'), withDisks && read('volumes?staleSizes=true')]);
     const known = elsewhere.get(name) ?? { guests: [], disks: [] };
-    elsewhere.set(name, { guests: guests ?? known.guests, disks: volumes ? disksOf(volumes, name) : known.disks });
+    elsewhere.set(name, { guests: guests ?? doubted(known.guests), disks: volumes ? disksOf(volumes, name) : known.disks });
   }));
   changed();
 }

@@ -1,10 +1,11 @@
 // Formatting of sizes, counts and times.
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
+// It truncates, as the command line does.
 export function size(bytes) {
   let unit = 0;
   while (bytes >= 1024 && unit < units.length - 1) { bytes /= 1024; unit++; }
-  return `${bytes >= 100 || unit === 0 ? Math.round(bytes) : bytes >= 10 ? +bytes.toFixed(1) : +bytes.toFixed(2)} ${units[unit]}`;
+  return `${Math.floor(bytes * 100) / 100} ${units[unit]}`;
 }
 
 export function span(seconds) {
@@ -27,7 +28,7 @@ const dayOfYear = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'sho
 export function date(when) {
   const moment = new Date(when);
   if (Number.isNaN(moment.getTime())) return '';
-  if (Math.abs(Date.now() - moment) > 180 * 86400 * 1000) return dayOfYear.format(moment);
+  if (Math.abs(Date.now() - moment.getTime()) > 180 * 86400 * 1000) return dayOfYear.format(moment);
   return `${day.format(moment)}, ${clock.format(moment).slice(0, 5)}`;
 }
 

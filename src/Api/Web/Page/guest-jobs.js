@@ -2,8 +2,9 @@
 import { confirm } from './ask.js';
 import { allRecords } from './domains.js';
 import { date, many } from './format.js';
+import { otherUsers } from './jobs.js';
 import { action } from './menu.js';
-import { ask, Refused } from './node.js';
+import { ask, onHost, Refused } from './node.js';
 import { isLocal, may, pool, whyNoSpm, whyOffline } from './pool.js';
 import { progressOf, whyHeld, whyProtected } from './volumes.js';
 import { checkName, checkTyped, nameOfNow } from './words.js';
@@ -57,11 +58,13 @@ export function actionsOfSnapshot(guest, snapshot) {
 }
 
 function start(guest) {
+  const hosts = [...pool.hosts.values()].filter((host) => host.load?.hasLibvirt).map(({ name }) => [name, name]);
   confirm({
     title: `Start ${guest.name}?`,
-    text: 'It starts on its last host or, if that cannot run it, on the one with most free memory.',
+    text: 'Unless you name a host, it starts on its last one or, if that cannot run it, on the one with most free memory.',
     yes: 'Start',
-    call: () => ask('POST', pathOf(guest, 'start'), { anywhere: true }),
+    choice: { label: 'Host', options: [['', 'any'], ...hosts] },
+    call: ({ choice }) => ask('POST', pathOf(guest, 'start'), choice ? {} : { anywhere: true }, onHost(choice)),
     done: (reply) => `${guest.name} is running on ${reply.host}.`,
   });
 }
@@ -71,6 +74,7 @@ function stop(guest) {
     title: `Stop ${guest.name}?`,
     text: 'It stays off until it is started again. A shutdown can take two minutes. Cutting the power loses its unsaved work.',
     yes: 'Stop',
+    waits: 'Waiting for it to stop. If you close this dialog, “Stop” can cut its power, and “Start” cancels the stop.',
     choice: { label: 'How', options: [['', 'Shut it down'], ['force', 'Cut its power']] },
     call: ({ choice }) => ask('POST', pathOf(guest, 'stop'), { force: !!choice }),
     done: () => `Stopped ${guest.name}.`,
@@ -127,12 +131,13 @@ function showMigration(guest) {
   });
 }
 
-function remove(guest) {
+async function remove(guest) {
+  const users = await otherUsers(guest.disks.filter((disk) => !disk.domain), guest.name);
   const isKept = guest.disks.map(whyProtected).find(Boolean), names = guest.disks.map((disk) => disk.name).join(', ');
   const options = [['', 'Keep them in the pool'], ...(isKept ? [] : [['delete', `Delete ${names || 'them'}`]])];
   confirm({
     title: `Delete guest ${guest.name}?`,
-    text: `This permanently removes the guest from all hosts. It has ${many(guest.disks.length, 'disk')}. ${isKept || ''} `
+    text: `This permanently removes the guest from all hosts. It has ${many(guest.disks.length, 'disk')}. ${isKept || users} `
       + 'Type its name to confirm.',
     yes: 'Delete guest',
     danger: true,

@@ -19,8 +19,9 @@ export function describeGuests(disks, changed) {
   const byId = new Map([...disksElsewhere().map(foreignRow), ...disks].flatMap((disk) => [[disk.id, disk], [disk.uuid, disk]]));
   const records = new Map(allRecords().map((record) => [record.name, record]));
   // During a migration, two hosts watch a guest. The one on which it runs comes last.
-  const watched = [...pool.guests].sort(([, a], [, b]) => (a.state === 'running') - (b.state === 'running'));
+  const watched = [...pool.guests].sort(([, a], [, b]) => +(a.state === 'running') - +(b.state === 'running'));
   const seen = new Map(watched.filter(([, guest]) => guest.isLibvirt).map(([, guest]) => [guest.name, guest]));
+  /** @type {any[]} */
   const guests = [
     ...[...records.values()].map((record) => ({ key: record.uuid, name: record.name, record, live: seen.get(record.name) })),
     ...watched.filter(([, live]) => !(live.isLibvirt && records.has(live.name))).map(([key, live]) => ({ key, name: live.name, live })),
@@ -79,14 +80,17 @@ function summaryOf(guest) {
     backup: backup && { ...backup, neverSucceeded: backups.length < own.length || backups.some((one) => one.neverSucceeded) },
     backupNote: own.length < disks.length && (own.length ? 'this domain only' : `see ${disks[0].domain}`),
     rank: ranks[level] ?? (state === 'running' ? 2 : 3), tags: [record?.restart && 'restart', !record && 'not registered'],
-    names: [name, host, ...disks.map((disk) => disk.names)].join('\n'), uuids: [guest.key, ...disks.flatMap((disk) => disk.uuids ?? [])],
+    names: [name, host, ...disks.map((disk) => disk.names), ...snapshotNames(guest)].join('\n'),
+    uuids: [guest.key, ...disks.flatMap((disk) => disk.uuids ?? [])],
     actions: () => actionsOfGuest(guest),
   };
 }
 
+const snapshotNames = (guest) => (snapshots.get(guest.key)?.list ?? []).map(({ name }) => `${guest.name}@${name}`);
+
 function foldOf(guest, isFew, changed) {
   const isFoundBeneath = !!searched() && !`${guest.name}\n${guest.record?.host}`.toLowerCase().includes(searched())
-    && guest.disks.some((disk) => disk.name.toLowerCase().includes(searched()) || disk.snapshots.some(({ name }) => name === searched()));
+    && [...guest.disks.map((disk) => disk.names), ...snapshotNames(guest)].some((names) => names.toLowerCase().includes(searched()));
   const isOpen = folds.get(guest.key) ?? (isFew || isFoundBeneath);
   const toggle = () => { folds.set(guest.key, !isOpen); changed(); };
   return { isOpen, toggle, beneath: () => (isOpen ? rowsBeneath(guest, changed) : []) };

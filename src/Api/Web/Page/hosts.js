@@ -131,10 +131,10 @@ function askHandOver(to) {
 
 function askMaintenance(host) {
   const on = !host.maintenance;
+  const meanwhile = host.role === 'spm' ? 'It stays the SPM until another host is ready to take over.' : 'It will not become the SPM.';
   confirm({
     title: on ? `Put ${host.name} into maintenance?` : `Take ${host.name} out of maintenance?`,
-    text: on ? `${host.role === 'spm' ? 'It hands the SPM role over first. ' : ''}It will not become this domain's SPM meanwhile. `
-      + 'Its guests and volumes stay where they are.' : 'It may become SPM again.',
+    text: on ? `${meanwhile} Its guests and volumes stay where they are.` : 'It may become SPM again.',
     yes: on ? 'Begin maintenance' : 'End maintenance',
     call: () => ask('POST', `/hosts/${encodeURIComponent(host.name)}/wishes`, { maintenance: on }),
     done: (reply) => `${reply.name}: ${reply.note}.`,

@@ -2,7 +2,7 @@
 import { confirm } from './ask.js';
 import { disksElsewhere, otherDomains, readOtherDomains } from './domains.js';
 import { date, many, size } from './format.js';
-import { ask, Refused } from './node.js';
+import { ask, onHost, Refused } from './node.js';
 import { pool } from './pool.js';
 import { checkName, checkTyped, nameOfNow } from './words.js';
 
@@ -59,6 +59,7 @@ export function rename(disk) {
     yes: 'Rename',
     name: { label: 'Name', value: disk.name },
     call: async ({ name: alias }) => {
+      if (alias === disk.name) throw new Refused(400, 'That is its name now. Enter another one.');
       await checkDiskName(alias);
       await requireName(disk, disk.name);
       return ask('POST', `/volumes/${disk.id}/changes`, { change: 'describe', alias, unique: true });
@@ -134,7 +135,7 @@ export function revert(row) {
 
 async function extendTo(disk, sizeBytes) {
   const { volume, host } = await ask('GET', `/volumes/${disk.id}/snapshots`);
-  return ask('POST', `/volumes/${volume}/extend`, { sizeBytes }, host ? { 'Spm-Host': `${host}` } : {});
+  return ask('POST', `/volumes/${volume}/extend`, { sizeBytes }, onHost(host));
 }
 
 export function takeSnapshot(disk) {
@@ -182,9 +183,17 @@ export function extend(disk) {
   });
 }
 
+// What the user must know before these disks are deleted. The guest `owner` is deleted with them.
+export async function otherUsers(disks, owner) {
+  const replies = await Promise.all(disks.map((disk) => ask('GET', `/disks/${disk.id}`).catch(() => ({ uncheckedHosts: ['any host'] }))));
+  const users = replies.flatMap(({ definedIn = [] }, at) => definedIn.filter(({ guest }) => guest !== owner)
+    .map(({ guest, host }) => `Guest ${guest} on ${host} needs ${disks[at].name}.`));
+  const silent = [...new Set(replies.flatMap((reply) => reply.uncheckedHosts ?? []))].join(', ');
+  return [...users, silent && `It is unknown whether a guest on ${silent} needs ${disks.map(({ name }) => name).join(' or ')}.`].join(' ');
+}
+
 export async function deleteDisk(disk) {
-  const { definedIn = [] } = await ask('GET', `/disks/${disk.id}`).catch(() => ({}));
-  const users = definedIn.map(({ guest, host }) => `Guest ${guest} on ${host} will not start without it.`).join(' ');
+  const users = await otherUsers([disk]);
   confirm({
     title: `Delete ${disk.name}?`,
     text: `This permanently deletes the disk${disk.snapshots.length ? ` and its ${many(disk.snapshots.length, 'snapshot')}` : ''}. `

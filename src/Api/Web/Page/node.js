@@ -10,6 +10,9 @@ export class Refused extends Error {
   constructor(status, message, reason) { super(message); this.status = status; this.reason = reason; }
 }
 
+// The headers that direct a request to a host, if there is one.
+export const onHost = (host) => (host ? { 'Spm-Host': encodeURIComponent(host) } : {});
+
 export async function ask(method, path, body, headers = {}) {
   let response;
   try {
@@ -45,11 +48,11 @@ async function refusalOf(response) {
 
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// Streams the pool's state while the page is visible. Calls rows(list, fresh) with the changed [kind, name, value] rows, where fresh marks
-// a connection's first message; link(isLive) with the connection state; and refused(message, status) when access is denied.
-export async function follow({ rows, link, refused }) {
+// Streams the pool's state while the page is visible. Calls rows(list, isFirst) with the changed [kind, name, value] rows, of which a
+// connection's first list is complete; lost() when a connection ends or fails; and refused(message, status) when access is denied.
+export async function follow({ rows, lost, refused }) {
   for (let failures = 0; ; failures++) {
-    await untilSeen();
+    while (document.hidden) await new Promise((changed) => document.addEventListener('visibilitychange', changed, { once: true }));
     const stop = new AbortController();
     const hidden = leaveWhenHidden(stop);
     // The node sends a keepalive every 2 s. Without this timeout, a dead connection would look like an idle pool.
@@ -60,12 +63,11 @@ export async function follow({ rows, link, refused }) {
       const response = await fetch(urlOf('/live'), { signal: stop.signal, redirect: 'manual', headers: { Accept: 'text/event-stream' } });
       if (response.status >= 400 && response.status < 500) return refused((await refusalOf(response)).message, response.status);
       if (response.ok) {
-        let fresh = true;
+        let first = [];
         for await (const message of messagesOf(response.body, heard)) {
           failures = 0;
-          link(true);
-          rows(message, fresh);
-          fresh = false;
+          if (!first) rows(message, false);
+          else if ((first = first.concat(message)).some(([kind]) => kind === 'node')) { rows(first, true); first = null; }
         }
       }
     } catch {
@@ -74,7 +76,7 @@ export async function follow({ rows, link, refused }) {
       clearTimeout(watch);
       hidden();
     }
-    link(false);
+    lost();
     await pause(Math.min(5000, 300 * 2 ** Math.min(failures, 5)) * (0.7 + Math.random() * 0.6));
   }
 }
@@ -103,12 +105,4 @@ function leaveWhenHidden(stop) {
   document.addEventListener('visibilitychange', look);
   look();
   return () => { clearTimeout(timer); document.removeEventListener('visibilitychange', look); };
-}
-
-function untilSeen() {
-  return new Promise((seen) => {
-    if (!document.hidden) return seen();
-    const look = () => { if (!document.hidden) { document.removeEventListener('visibilitychange', look); seen(); } };
-    document.addEventListener('visibilitychange', look);
-  });
 }

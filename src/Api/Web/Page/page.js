@@ -1,5 +1,5 @@
 import { arm, find, say } from './dom.js';
-import { disksElsewhere, followDomains, linkTo } from './domains.js';
+import { disksElsewhere, doubtDomains, followDomains, linkTo } from './domains.js';
 import { drawFreeSpace, drawLatency } from './graphs.js';
 import { describeGuests } from './guests.js';
 import { drawHosts } from './hosts.js';
@@ -12,6 +12,7 @@ import { drawTasks } from './tasks.js';
 import { describeDisks } from './volumes.js';
 
 // Each drawing function, with the kinds of rows that make it redraw. 'view' stands for all that is not in the node's rows.
+/** @type {[() => void, string[]][]} */
 const parts = [
   [drawVerdict, ['view', 'node', 'health', 'hosts', 'guests', 'space']],
   [drawLists, ['view', 'you', 'node', 'hosts', 'guests', 'registered', 'volumes', 'disks', 'backups', 'tasks']],
@@ -27,14 +28,15 @@ const showGuests = createTable('guests', 'guest', 25), showDisks = createTable('
 function drawLists() {
   const disks = describeDisks(), guests = describeGuests(disks, redraw);
   showGuests(guests);
-  showDisks(disks.filter((disk) => !disk.guest));
+  const tagged = disks.map((disk) => ({ ...disk, tags: [disk.guest && `guest ${disk.guest}`, ...disk.tags] }));
+  showDisks(tagged.filter((disk) => !disk.guest || remembered('disks')));
   drawHosts(guests);
   find('new-disk').hidden = !may('operator');
   arm(find('new-disk'), { run: () => createDisk(), why: whyNoSpm() });
   const domains = new Set(disksElsewhere().filter((disk) => searched() && matches({ names: disk.name })).map((disk) => disk.domain));
   const links = [...domains].flatMap((domain) => [' ', linkTo(domain, searched())]), found = find('found-elsewhere');
   // A link that is replaced would lose the focus.
-  if (found.links_ !== (found.links_ = `${links}`)) found.replaceChildren(...(links.length ? ['also found in', ...links] : []));
+  if (found.dataset.links !== (found.dataset.links = `${links}`)) found.replaceChildren(...(links.length ? ['also found in', ...links] : []));
 }
 
 function redraw() {
@@ -44,14 +46,33 @@ function redraw() {
 
 find('search').value = remembered('search');
 find('search').addEventListener('input', () => { remember('search', find('search').value); redraw(); });
+find('all-disks').checked = !!remembered('disks');
+find('all-disks').addEventListener('change', () => { remember('disks', find('all-disks').checked ? 'all' : ''); redraw(); });
 
-const changed = new Set(Object.keys(pool));
-let before = { old: true };
+const changed = new Set();
+let losing, heardAt;
 
-function rows(message, fresh) {
-  if (fresh) before = { old: true };
-  for (const kind of take(message, before)) changed.add(kind);
-  if (pool.node) requestAnimationFrame(draw);
+// It draws at once, so that the old rows never count as live, and because a hidden tab gets no frames but shows its title.
+function rows(message, isFirst) {
+  for (const kind of take(message, isFirst)) changed.add(kind);
+  if (isFirst) doubtDomains();
+  [pool.isLive, heardAt, losing] = [true, new Date(), clearTimeout(losing)];
+  showLink(pool.node.isCurrent ? 'live' : 'not up to date');
+  showLost(null);
+  draw();
+}
+
+function lost() {
+  pool.isLive = false;
+  showLink('no connection');
+  redraw();
+  // Delay the warning, because a restarting node is back within seconds.
+  if (pool.node) losing ??= setTimeout(() => { losing = null; showLost(heardAt); }, 3000);
+}
+
+function showLink(text) {
+  say(find('link'), text);
+  document.body.toggleAttribute('data-live', text === 'live');
 }
 
 function draw() {
@@ -74,24 +95,6 @@ function draw() {
   changed.clear();
 }
 
-let losing, heardAt;
-
-// Delay the warning, because a restarting node is back within seconds.
-function link(isLive) {
-  if (pool.isLive !== isLive) redraw();
-  pool.isLive = isLive;
-  find('link').toggleAttribute('data-live', isLive);
-  say(find('link'), isLive ? 'live' : 'no connection');
-  if (isLive) {
-    heardAt = new Date();
-    clearTimeout(losing);
-    losing = null;
-    showLost(null);
-  } else if (pool.node) {
-    losing ??= setTimeout(() => showLost(heardAt), 3000);
-  }
-}
-
 // Login is impossible over plain HTTP from another machine: the node rejects the token, and the browser withholds the cookie.
 const isOpen = location.protocol === 'http:' && !['localhost', '[::1]'].includes(location.hostname) && !location.hostname.startsWith('127.');
 
@@ -100,7 +103,7 @@ function login(words, status) {
   if (status === 401 && !words.startsWith('this token')) words = 'A token is required to view this pool.';
   find('view').hidden = true;
   find('login').hidden = false;
-  say(find('link'), 'not logged in');
+  showLink('not logged in');
   say(find('login-why'), words);
   find('login-fields').hidden = isOpen;
   find('login-https').hidden = !isOpen;
@@ -123,7 +126,7 @@ async function logOut() {
 }
 
 function start() {
-  follow({ rows, link, refused: login });
+  follow({ rows, lost, refused: login });
   // If this domain's node does not respond, the other domains must still be within reach.
   setTimeout(() => { if (!pool.node && find('login').hidden) followDomains(redraw); }, 2000);
 }

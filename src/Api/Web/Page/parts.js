@@ -3,7 +3,7 @@ import { bar, find, list, make, say } from './dom.js';
 import { otherDomains } from './domains.js';
 import { many, size, span, time } from './format.js';
 import { fillsUp, leader, mayFill, pool } from './pool.js';
-import { replaced } from './words.js';
+import { replaced, withButtons } from './words.js';
 
 // Each severity's label and color, the worst first.
 const severities = { critical: ['Urgent', 'bad'], warning: ['Warning', 'care'], unknown: ['Unknown', 'care'], note: ['Note', 'note'] };
@@ -31,16 +31,18 @@ export function drawVerdict() {
   say(find('headline'), headlineOf(counted));
   say(find('summary'), [spm && `${spm.name} is the SPM`, `${many(hosts, 'host')} live`, run && `${many(run, 'guest')} running`,
     pool.space && `${size(pool.space.freeBytes)} free`].filter(Boolean).join(' · '));
-  document.title = `${counted.length ? '⚠ ' : ''}${headlineOf(counted)} – ${pool.node.name}`;
+  if (pool.isLive) document.title = `${counted.length ? '⚠ ' : ''}${headlineOf(counted)} – ${pool.node.name}`;
   find('warnings').hidden = !problems.length;
   const create = () => make('li', '', make('b'), make('span', '', make('span'), ' ', make('code')), make('small'));
   list(find('warnings'), problems, (problem) => `${problem.domainName}/${problem.text}`, create, (row, problem) => {
-    const [label, { firstChild: text, lastChild: command }, code] = row.children;
+    const [label, { firstChild: text, lastChild: command }, domain] = row.children;
     row.dataset.level = severities[problem.severity][1];
     say(label, severities[problem.severity][0]);
-    say(text, problem.text);
+    label.title = problem.code;
+    // The buttons here do not act on another domain.
+    say(text, problem.domainName ? problem.text : withButtons(problem.text));
     say(command, problem.text.includes(problem.command) || replaced.test(problem.command) ? '' : problem.command);
-    say(code, [problem.domainName, problem.code].filter(Boolean).join(': '));
+    say(domain, problem.domainName ?? '');
   });
 }
 
@@ -49,9 +51,10 @@ export function showLost(since) {
   find('lost').hidden = !since;
   find('verdict').hidden = !!since;
   if (!since) return;
-  say(find('lost-title'), `${pool.node.name} does not answer`);
+  // A hidden tab has closed the connection itself.
+  say(find('lost-title'), document.hidden ? 'Not updated while hidden' : `${pool.node.name} does not answer`);
   say(find('lost-since'), `The data below is from ${time(since)}. Other hosts serve the same web UI:`);
-  document.title = `⚠ ${pool.node.name} does not answer`;
+  document.title = `${document.hidden ? '' : '⚠ '}${find('lost-title').textContent}`;
   const others = [...pool.hosts.values()].filter((host) => host.url && host.state === 'live' && !host.silence && host.name !== pool.node.name).slice(0, 5);
   find('lost-others').replaceChildren(...others.map((host) => {
     const there = new URL(host.url);
@@ -70,7 +73,7 @@ function whenFull(space) {
 
 export function drawSpace() {
   const space = pool.space;
-  find('space-part').hidden = !space;
+  find('space-part').hidden = find('free-part').hidden = !space;
   if (!space) return;
   const level = { full: 'bad', reserve: 'bad', soon: 'care', low: 'care' }[space.level] ?? (fillsUp(space) ? 'care' : '');
   const free = find('space-free');

@@ -1,32 +1,24 @@
 // The pool's state as reported by the node, and the values derived from it.
 
 const roles = ['none', 'metrics', 'viewer', 'mover', 'operator', 'member', 'admin'];
-// These kinds of rows may arrive after the others, because reading them takes longer.
-const late = ['volumes', 'registered', 'events'];
-
-export const pool = {
-  isLive: false, you: {}, node: null, health: null, space: null, history: [], latency: null, events: [], tasks: [],
+const nothing = () => ({
+  you: null, node: null, health: null, space: null, history: [], latency: null, events: [], tasks: [],
   hosts: new Map(), guests: new Map(), disks: new Map(), volumes: new Map(), backups: new Map(), registered: new Map(),
-};
+});
+
+export const pool = { isLive: false, ...nothing() };
 
 export const may = (role) => roles.indexOf(pool.you.role) >= roles.indexOf(role);
 
-// Applies the changed rows, and returns the kinds that were affected.
-export function take(rows, before) {
-  const kinds = new Set(rows.map((row) => row[0]));
-  if (kinds.has('node') && before.old) {
-    // The first update on a new connection is complete, so drop the rows that it does not contain.
-    for (const kind of Object.keys(pool)) {
-      if (pool[kind] instanceof Map && (!late.includes(kind) || kinds.has(kind))) { pool[kind].clear(); kinds.add(kind); }
-    }
-    before.old = false;
-  }
+// Applies the changed rows, and returns the kinds that were affected. The first rows of a connection replace all others.
+export function take(rows, isFirst) {
+  if (isFirst) Object.assign(pool, nothing());
   for (const [kind, name, value] of rows) {
     if (!(pool[kind] instanceof Map)) pool[kind] = value ?? null;
     else if (value === undefined) pool[kind].delete(name);
     else pool[kind].set(name, value);
   }
-  return kinds;
+  return isFirst ? Object.keys(pool) : rows.map(([kind]) => kind);
 }
 
 export const volumeName = (uuid) => pool.volumes.get(uuid)?.alias ?? 'a disk';

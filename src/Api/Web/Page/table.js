@@ -5,6 +5,7 @@
 import { buttons, find, list, make, say } from './dom.js';
 import { count, date, many, size } from './format.js';
 import { buttonsOf } from './menu.js';
+import { pool } from './pool.js';
 
 // As in the alert SpmBackupOld.
 const backupOverdueMs = 36 * 3600 * 1000;
@@ -22,7 +23,7 @@ const orders = {
 export const remembered = (name) => new URLSearchParams(location.search).get(name) ?? '';
 
 export function remember(name, value) {
-  const address = new URL(location);
+  const address = new URL(location.href);
   if (value) address.searchParams.set(name, value);
   else address.searchParams.delete(name);
   history.replaceState(null, '', address);
@@ -53,7 +54,7 @@ export function createTable(id, noun, perPage) {
   function sorted(items) {
     const isReversed = remembered(id).startsWith('-'), asked = remembered(id).replace('-', '');
     const by = Object.hasOwn(orders, asked) ? asked : 'state';
-    for (const { dataset, parentNode: heading } of table.tHead.querySelectorAll('button')) {
+    for (const { dataset, parentElement: heading } of table.tHead.querySelectorAll('button')) {
       // Sizes begin with the largest.
       const direction = isReversed === ['size', 'used'].includes(by) ? 'ascending' : 'descending';
       heading.ariaSort = dataset.sort === by ? direction : null;
@@ -68,11 +69,12 @@ export function createTable(id, noun, perPage) {
     const first = page * perPage, shown = found.slice(first, first + perPage);
     list(table.tBodies[0], shown.flatMap((item) => flatten(item, '', 0)), (row) => row.key, create, draw);
     table.hidden = !shown.length;
-    say(find(`${id}-note`), searched() ? `${count(found.length)} of ${many(all.length, noun)}` : many(all.length, noun));
+    const total = searched() ? `${count(found.length)} of ${many(all.length, noun)}` : many(all.length, noun);
+    say(find(`${id}-note`), pool.node.isCurrent ? total : 'not up to date');
     find(`${id}-pages`).hidden = pages === 1;
     say(range, `${count(first + 1)} to ${count(first + shown.length)}`);
-    back.ariaDisabled = page === 0;
-    next.ariaDisabled = page === pages - 1;
+    back.ariaDisabled = `${page === 0}`;
+    next.ariaDisabled = `${page === pages - 1}`;
   }
 
   return (items) => { all = items; show(); };

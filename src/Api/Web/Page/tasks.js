@@ -29,7 +29,7 @@ function create() {
 function stateOf(task) {
   if (task.state === 'running') return percent(task.progress);
   if (!task.started || !task.ended) return task.state;
-  return `${task.state} after ${span((new Date(task.ended) - new Date(task.started)) / 1000)}`;
+  return `${task.state} after ${span((Date.parse(task.ended) - Date.parse(task.started)) / 1000)}`;
 }
 
 function draw({ cells: [name, started, state, acts] }, task) {

@@ -18,7 +18,7 @@ export function describeDisks() {
       key: disk.id, title: disk.name, uuids, isReady: !volume.state, tags: [disk.protected && 'protected'], host: disk.on.join(', '),
       backup: pool.backups.get(`${volume.image}/${volume.alias ?? ''}`),
       used: disk.snapshots.reduce((sum, snapshot) => sum + snapshot.allocated, disk.allocated),
-      names: [disk.name, ...disk.on, ...disk.snapshots.map((snapshot) => snapshot.name)].join('\n'),
+      names: [disk.name, ...disk.on, ...disk.snapshots.map((snapshot) => `${disk.name}@${snapshot.name}`)].join('\n'),
       beneath: () => disk.snapshots.map((snapshot) => snapshotRow(disk, snapshot)),
       actions: () => actionsOf(disk),
     });

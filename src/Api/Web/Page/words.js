@@ -1,10 +1,21 @@
 // Adapts the node's messages, which are written for the command line, and checks the names that a user types.
 import { Refused } from './node.js';
-import { pool } from './pool.js';
+import { may, pool } from './pool.js';
 
 const uuids = /(?:volume |disk )?'?([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})'?/g;
 // The page has its own way to do what these commands do.
-export const replaced = /(^|')spm (disk|volume|snapshot (list|revert)|task|host list|domain list|guest (list|info|start|stop|delete))\b/;
+export const replaced = /(^|')spm (disk|volume|snapshot (list|revert)|task|host (list|maintenance)|domain list|guest (list|info|start|stop|delete))\b/;
+
+// Commands that have a button, with the role that gets it.
+const buttons = [
+  { command: /(run )?'spm guest stop \S+ --force'/g, role: 'operator', words: '“Stop” and its choice “Cut its power”' },
+  { command: /(run )?'spm guest stop \S+'/g, role: 'operator', words: '“Stop”' },
+  { command: /(run )?'spm guest start \S+'( there)?/g, role: 'operator', words: '“Start”' },
+  { command: /(run )?'spm host maintenance \S+ off'/g, role: 'admin', words: '“End maintenance”' },
+];
+
+export const withButtons = (message) => buttons.filter(({ role }) => may(role))
+  .reduce((text, { command, words }) => text.replace(command, (_, run) => (run ? `use ${words}` : words)), message);
 
 function nameOf(uuid) {
   for (const [top, disk] of pool.volumes) {
@@ -17,7 +28,7 @@ function nameOf(uuid) {
 
 // A command that stays keeps its UUIDs.
 export function plain(message) {
-  const [first, ...others] = message.split(/(?<=\.) (?=[A-Z'])/);
+  const [first, ...others] = withButtons(message).split(/(?<=\.) (?=[A-Z'])/);
   const text = [first, ...others.filter((sentence) => !replaced.test(sentence))]
     .map((sentence) => (/'(spm|virsh) /.test(sentence) ? sentence : sentence.replace(uuids, (_, uuid) => nameOf(uuid)))).join(' ');
   return text.charAt(0).toUpperCase() + text.slice(1);
