@@ -1,6 +1,6 @@
 namespace OvirtSpm.Contracts;
 
-/// <summary>The commands of libvirt and QEMU that messages advise, if they change data or a definition. Each is in quotes.</summary>
+/// <summary>The commands that messages advise, if they change data or a definition. Each is in quotes.</summary>
 /// <remarks>Sources: virsh(1) and virt-xml(1) of Debian 12, and qemu-img(1) 7.2.</remarks>
 static class Advice
 {
@@ -52,6 +52,11 @@ static class Advice
     /// <summary>This command is not in quotes. Like virsh, virt-xml takes digits for an id, but it has no option <c>--domain</c>.</summary>
     public static string EditDefinition(string guest, string options) =>
         "virt-xml " + (guest.StartsWith('-') ? Shell.Name(guest, options) : $"{Shell.Domain(guest)} {options}");
+
+    /// <summary>A fence comes first, because it cannot release the disks of a host that still writes to them.</summary>
+    public static string ReleaseHost(string host) =>
+        $"If that host has failed, run 'spm host fence {Shell.Word(host)}'. If it cannot be fenced, power it off and run "
+        + $"'spm host confirm-dead {Shell.Word(host)}'";
 
     public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host)
     {

@@ -16,6 +16,15 @@ public sealed record DefinitionReply(
 
     public const string Stopping = "stopping", Saved = "saved";
 
+    /// <summary>Only in the list with <c>all=true</c> and a guest's description. <see cref="State"/> asks no host.</summary>
+    public VerdictReply? Verdict { get; init; }
+
+    /// <summary>True for a guest that a host only watches. It has no UUID, and its disks are volumes.</summary>
+    public bool? Unregistered { get; init; }
+
+    /// <summary>What the storage shows, as one of <see cref="GuestStates"/>; null if <see cref="State"/> is as exact.</summary>
+    internal string? Standing { get; init; }
+
     /// <summary><c>running</c> or <c>stopped</c>: what the guest should be doing.</summary>
     public string? Wanted { get; init; }
 
@@ -253,4 +262,11 @@ public sealed record DiskSourceReply(string Target, string Portable, string Loca
 /// <param name="Writes">This host is the writer of the guest's disks.</param>
 /// <param name="Runs">The guest's CPUs are running.</param>
 /// <param name="Leaves">The guest is migrating to another host.</param>
-public sealed record DiskUseReply(bool Writes, bool Runs, bool Leaves);
+/// <param name="Status">QEMU's run state; null if the node does not reach it.</param>
+/// <param name="Hold">Why a paused guest must not be resumed.</param>
+public sealed record DiskUseReply(bool Writes, bool Runs, bool Leaves, string? Status = null, string? Hold = null)
+{
+    public const string Superseded = "another host has had its disks since, so its memory may not match them";
+
+    public const string Elsewhere = "another host has its disks. If it runs there, remove this copy with 'virsh destroy'";
+}

@@ -57,12 +57,12 @@ public static class EventKind
         Paused = "paused", Resumed = "resumed", Operator = "operator", TaskEnded = "task-ended", ForeignWrite = "foreign-write", StaleWrite = "stale-write",
         SpaceLevel = "space-level", HostLost = "host-lost", HostBack = "host-back", Refused = "refused",
         HostFenced = "host-fenced", FenceFailed = "fence-failed", BackupFailed = "backup-failed", Health = "health",
-        GuestRestarted = "guest-restarted", RestartFailed = "restart-failed", GuestCrashed = "guest-crashed";
+        GuestRestarted = "guest-restarted", RestartFailed = "restart-failed", GuestCrashed = "guest-crashed", GuestState = "guest-state";
 
     public static readonly IReadOnlyList<string> All =
     [
         Led, TookOver, SteppedDown, ExtendRefused, ExtendWaited, Paused, Resumed, Operator, TaskEnded, ForeignWrite, StaleWrite, SpaceLevel, HostLost, HostBack, Refused,
-        HostFenced, FenceFailed, BackupFailed, Health, GuestRestarted, RestartFailed, GuestCrashed,
+        HostFenced, FenceFailed, BackupFailed, Health, GuestRestarted, RestartFailed, GuestCrashed, GuestState,
     ];
 }
 

@@ -37,6 +37,27 @@ public sealed record ProblemReply(string Code, string Severity, string Title, st
     public string? DomainName { get; init; }
 }
 
+/// <summary>The state of a guest or a host, as every list shows it.</summary>
+/// <param name="Severity">As that of a problem, or <c>ok</c>.</param>
+/// <param name="Reason">Why it is in that state, or what else is wrong with it.</param>
+public sealed record VerdictReply(string State, string Severity, string? Reason = null)
+{
+    /// <summary>The actions that apply in this state.</summary>
+    public IReadOnlyList<ActionReply> Actions { get => field ?? []; init; }
+}
+
+/// <param name="WhyNot">Null if the action can work now.</param>
+public sealed record ActionReply(string Name, string? WhyNot);
+
+/// <summary>The values of a guest's <see cref="VerdictReply.State"/>. docs/reference/guests.md explains them.</summary>
+public static class GuestStates
+{
+    public const string
+        Starting = "starting", Running = "running", Paused = "paused", Panicked = "panicked", Stopping = "stopping", Stopped = "stopped",
+        Saved = "saved", Restarting = "restarting", Interrupted = "interrupted", Unknown = "unknown", Blocked = "blocked",
+        Moving = "moving", Damaged = "damaged";
+}
+
 /// <summary>What the event log keeps of a problem, so that the next SPM knows which ones were announced.</summary>
 /// <param name="Severity"><c>ok</c> once the problem has ended.</param>
 /// <param name="Objects">The number of hosts, guests and disks that it concerned.</param>

@@ -115,6 +115,9 @@ public sealed record WarningReply(string Level, string Text)
     /// <summary>The guest that the warning is about.</summary>
     public string? Guest { get; init; }
 
+    /// <summary>That guest's state, if it should run and is not known to.</summary>
+    public string? State { get; init; }
+
     /// <summary>The other host that the warning is about.</summary>
     public int? HostId { get; init; }
 
@@ -171,6 +174,11 @@ public sealed record HostReply(
     /// <summary>True if the pool has fenced its boot or found it off, and it does not answer; otherwise null.</summary>
     public bool? Fenced { get; init; }
 
+    public VerdictReply? Verdict { get; init; }
+
+    /// <summary>It does not renew its host id, and this host has a fence agent for it.</summary>
+    internal bool CanFence { get; init; }
+
     internal bool RequiresTls => Tls == "only";
 
     /// <summary>The host with the address that <see cref="ShownAddress"/> describes.</summary>
@@ -193,7 +201,11 @@ public sealed record WatchGuestRequest(
 /// <param name="StorageError">The guest is paused because I/O on a disk of this pool failed.</param>
 public sealed record GuestReply(
     string Name, string Qmp, string State, IReadOnlyList<GuestDiskReply> Disks, string? Why = null, bool StorageError = false, string? ResumeBehavior = null,
-    double? KillAfterSeconds = null);
+    double? KillAfterSeconds = null)
+{
+    /// <summary>The state of a guest whose QEMU the node does not reach, and the reason while libvirt starts it.</summary>
+    public const string NotConnected = "not connected", Starting = "libvirt is starting the domain";
+}
 
 public sealed record GuestDiskReply(
     string Volume,

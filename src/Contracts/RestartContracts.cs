@@ -38,6 +38,9 @@ public enum RestartOutcome
 /// <param name="Why">Why the guest was not started.</param>
 public sealed record RestartReply(RestartOutcome Outcome, string Why = "")
 {
+    /// <summary>The host that is starting the guest, if that is why it waits.</summary>
+    public string? StartsOn { get; init; }
+
     /// <summary>The other hosts that have the guest's disks.</summary>
     public IReadOnlyList<DiskHolder> Holders { get; init; } = [];
 }

@@ -37,6 +37,9 @@ sealed class PoolCounters
     /// <summary>Called after a fence agent has run, with whether the host is fenced and a description of the result.</summary>
     public Action<bool, string>? OnFence { get; init; }
 
+    /// <summary>Lets the node record the loss of the host first.</summary>
+    public Action? BeforeFenceEvent { get; set; }
+
     /// <summary>The provisioned space when the status was last read. Summing it up for each commit would delay the extends.</summary>
     public long PromisedBytes { get; set; } = long.MaxValue;
 
@@ -78,7 +81,11 @@ sealed class PoolCounters
 
     public void AllocatedToGuest(long bytes) => Interlocked.Add(ref guestBytes, bytes);
 
-    public void Fenced(bool succeeded, string what) => OnFence?.Invoke(succeeded, what);
+    public void Fenced(bool succeeded, string what)
+    {
+        BeforeFenceEvent?.Invoke();
+        OnFence?.Invoke(succeeded, what);
+    }
 
     public void TookOver() => OnTakeover?.Invoke();
 }

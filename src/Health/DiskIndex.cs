@@ -11,6 +11,7 @@ sealed class DiskIndex
         Names = new VolumeNames(volumes);
         Tops = [.. DiskSummary.Of(volumes).Select(disk => disk.Top)];
         byVolume = Tops.ToDictionary(top => top.Volume);
+        Tops.ToList().ForEach(top => byVolume.TryAdd(top.DiskId, top));
         byHost = Tops.Where(top => top.Role != "template")
             .SelectMany(top => ActiveHost.Of(top), (top, user) => (user.HostId, Name: NameOf(top)))
             .ToLookup(one => one.HostId, one => one.Name);
@@ -23,6 +24,7 @@ sealed class DiskIndex
 
     public static string NameOf(VolumeReply top) => top.Alias ?? top.Volume;
 
+    /// <param name="volume">A top volume, or the id of its disk.</param>
     public VolumeReply? Find(string volume) => byVolume.GetValueOrDefault(volume);
 
     /// <summary>The names of the disks that are active on a host.</summary>

@@ -9,9 +9,13 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
 {
     readonly SharedRun<Task<IReadOnlyList<HostReply>>> hosts = new();
     readonly SharedRun<Task<IReadOnlySet<int>?>> heldHostIds = new();
+    readonly SharedRun<Task<IReadOnlyList<DefinitionReply>>> records = new();
     readonly VolumeListing volumes = new(pool, clock, volumesLast);
 
     public int AtOnce { get; init; } = HostAnswer.AtOnce;
+
+    /// <summary>Reads the guests' records also if no problem depends on them.</summary>
+    public bool ReadsGuests { get; init; }
 
     public Task<PoolState> ReadAsync() => ReadAsync(new Progress());
 
@@ -55,6 +59,11 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
             answers = answers.ToDictionary(one => one.Key, one => one.Value with { HasLeft = !held.Contains(one.Key) });
         }
         var state = new PoolState(pool.Own(), members, answers, clock.GetUtcNow()) { Unread = unread };
+        if (unread.Count == 0 && (ReadsGuests || ProblemList.NeedsRecords(state)))
+        {
+            // The SPM reports the records that cannot be read.
+            state = state with { Records = await TryAsync("the guests", () => records.Join(pool.DefinitionsAsync), []) ?? [] };
+        }
         if (unread.Count > 0 || !ProblemList.NeedsDisks(state))
         {
             // Storage that does not respond would only delay the verdict again.

@@ -20,6 +20,7 @@ sealed class HealthWatch(
 
     /// <summary>Nobody waits for it, and a new SPM's handshakes for it must not delay the extends.</summary>
     readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1)) { AtOnce = 4 };
+    readonly Dictionary<string, string> titles = [];
     TimeSpan interval = Interval;
     Announcements announcements = new();
     long? reportsSince;
@@ -75,7 +76,7 @@ sealed class HealthWatch(
             return false;
         }
         var (self, spm) = (own.Status.HostId, own.Status.LeaderId);
-        var rivals = pool.KnownHosts().Where(HostAnswer.MayAnswer).Where(host => host.HostId != self).ToList();
+        var rivals = pool.KnownHosts().Where(host => host.MayAnswer() && host.HostId != self).ToList();
         if (rivals.Count(host => host.HostId < self && host.HostId != spm && host.Fenced != true) >= Deputies)
         {
             return true;
@@ -135,14 +136,17 @@ sealed class HealthWatch(
     async Task AnnounceAsync(Announcement announcement)
     {
         var mark = announcement.Mark;
-        if (mark.Severity == Severity.Note)
+        var title = string.Join("; ", announcement.Problems.Select(problem => problem.Title).Distinct().Take(3));
+        var text = $"{mark.Severity}: {title}";
+        if (announcement.Problems is [])
         {
-            record(PoolEvent.Of(EventKind.Health, $"{mark.Code} has ended, but a related problem lasts") with { Problem = mark });
-            return;
+            text = titles.TryGetValue(mark.Code, out title) ? $"the problem \"{title}\" has ended" : $"the problem '{mark.Code}' has ended";
         }
-        var titles = string.Join("; ", announcement.Problems.Select(problem => problem.Title).Distinct().Take(3));
-        var text = mark.Severity == Severity.Ok ? $"{mark.Code} has ended" : $"{mark.Code} ({mark.Severity}): {titles}";
-        var failures = await notify(announcement);
+        else
+        {
+            titles[mark.Code] = title;
+        }
+        var failures = mark.Severity == Severity.Note ? ["A related problem lasts"] : await notify(announcement);
         record(PoolEvent.Of(EventKind.Health, string.Join(". ", failures.Prepend(text))) with { Problem = mark });
     }
 }

@@ -20,8 +20,6 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     /// <summary>The host is silent because it or this host has just joined, and the other does not accept its key yet.</summary>
     public bool IsJoining { get; init; }
 
-    public static bool MayAnswer(HostReply host) => host is { State: "live" or "unknown", Kind: "node", Url.Length: > 0 };
-
     /// <summary>Queries a few hosts at a time. One that is slow to answer gives up its place, so silent ones delay little.</summary>
     public static async Task ForEachAsync(IEnumerable<HostReply> hosts, Func<HostReply, Task> ask, TimeProvider clock, int atOnce = AtOnce)
     {
@@ -44,7 +42,7 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     /// <returns>Null for a host that is not queried, because it has no running node.</returns>
     public static async Task<HostAnswer?> AskAsync(IPoolSource pool, HostReply host, TimeProvider clock)
     {
-        if (!MayAnswer(host))
+        if (!host.MayAnswer())
         {
             return null;
         }

@@ -21,7 +21,8 @@ static class HostProblems
                 HostCondition.Stopped or HostCondition.Restarting when IsOffNetwork(pool, host) => Lost(pool, host),
                 HostCondition.Stopped => Stopped(pool, host),
                 HostCondition.Restarting => Restarting(pool, host),
-                HostCondition.Silent when host != failedSpm => Silent(pool, host),
+                HostCondition.Unreachable when host != failedSpm => Unchecked(host, pool, pool.Answers[host.HostId].Silence),
+                HostCondition.Unknown => Unchecked(host, pool, "this node has just started, and has had no answer from there yet"),
                 HostCondition.Running => Clock(pool, host),
                 _ => null,
             };
@@ -57,18 +58,20 @@ static class HostProblems
                 $"{opening}. Boot it, or start its node. If it is gone for good, run 'spm host forget {word}'", $"spm host forget {word}");
         }
         var text = $"{opening}, and has {Words.Named("disk", disks)} in use. Boot it, or start its node";
+        var command = "spm guest list --all";
         if (pool.Own.Status.Kind == "file")
         {
             text += ". If it is powered off, start its guests on another host; the file server revokes its locks";
-            return new(ProblemCode.HostLostWithDisks, Severity.Critical, title, text, "spm guest list --all") { Disks = disks };
         }
-        if (host.Fenced == true)
+        else if (host.Fenced == true)
         {
             text += ". Its guests can start on another host now";
-            return new(ProblemCode.HostLostWithDisks, Severity.Critical, title, text, "spm guest list --all") { Disks = disks };
         }
-        var command = $"spm host confirm-dead {word}";
-        text += $". If it is powered off, '{command}' releases the disks, so that its guests can start on another host";
+        else
+        {
+            text += $". {Advice.ReleaseHost(host.Name)}. Then its guests can start on another host";
+            command = host.CanFence ? $"spm host fence {word}" : $"spm host confirm-dead {word}";
+        }
         return new(ProblemCode.HostLostWithDisks, Severity.Critical, title, text, command) { Disks = disks };
     }
 
@@ -114,15 +117,16 @@ static class HostProblems
             return null;
         }
         var title = $"the node of '{own.Name}' is restarting";
-        return new(ProblemCode.Restarting, Severity.Note, title, title, "spm host list") { Hosts = [own.Name] };
+        return pool.Hosts is [] ? ProblemList.Unchecked(title, "spm host list")
+            : new(ProblemCode.Restarting, Severity.Note, title, title, "spm host list") { Hosts = [own.Name] };
     }
 
-    static ProblemReply Silent(PoolState pool, HostReply host)
+    static ProblemReply Unchecked(HostReply host, PoolState pool, string? why)
     {
-        var title = $"'{host.Name}' does not answer";
-        var why = pool.Answers[host.HostId].Silence?.TrimEnd('.');
+        var name = pool.NameOf(host);
+        var title = pool.ConditionOf(host) == HostCondition.Unknown ? $"the state of '{name}' is not known" : $"'{name}' does not answer";
         return new(ProblemCode.Unchecked, Severity.Unknown, title,
-            $"'{host.Name}' holds its host id, but its guests and paths could not be checked: {why}", "spm host list");
+            $"'{name}' holds its host id, but its guests and paths could not be checked: {why?.TrimEnd('.')}", "spm host list");
     }
 
     static ProblemReply? Clock(PoolState pool, HostReply host)

@@ -39,9 +39,9 @@ static class Incidents
         {
             return false;
         }
-        var isHostSilent = pool.Members.Any(host => pool.ConditionOf(host) == HostCondition.Silent);
+        var isUnreachable = pool.Members.Any(host => pool.ConditionOf(host) == HostCondition.Unreachable);
         var isSymptom = mark.Code is ProblemCode.Unchecked or ProblemCode.Unreachable or ProblemCode.Election;
-        return mark.Code == ProblemCode.InterimSpm || (isSymptom && isHostSilent);
+        return mark.Code == ProblemCode.InterimSpm || (isSymptom && isUnreachable);
     }
 
     /// <summary>Whether problems may have vanished from the verdict only because the host that knows of them is absent.</summary>

@@ -12,12 +12,12 @@ static class NodeProblems
     {
         [ProblemCode.StorageReverted] = ("the storage has gone back in time", "spm guest list --on HOST"),
         [ProblemCode.FencedHostRuns] = ("a fenced host is still running", "spm events --kind host-fenced"),
-        [ProblemCode.GuestInterrupted] = ("a guest is interrupted", "spm guest list --all"),
-        [ProblemCode.HostLost] = ("a lost host may have marked guests", "spm guest list --all"),
+        [ProblemCode.GuestInterrupted] = ("a guest is not known to run", "spm guest list --all"),
+        [ProblemCode.HostLost] = ("a host with guests has stopped renewing its host id", "spm guest list --all"),
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
-        [ProblemCode.GuestUnstartable] = ("a guest could not start on every host", "spm guest list --all"),
-        [ProblemCode.RestartUnready] = ("marked guests could not be restarted", "spm guest list --all"),
+        [ProblemCode.GuestUnstartable] = ("a host would refuse to start a guest", "spm guest list --all"),
+        [ProblemCode.RestartUnready] = ("marked guests would stay down if their host failed", "spm guest list --all"),
         [ProblemCode.Guest] = ("a guest needs attention", "spm guest list --on HOST"),
         [ProblemCode.Space] = ("space is running low", "spm disk list"),
         [ProblemCode.MetadataSize] = ("the metadata is filling up", "spm disk list"),
@@ -39,9 +39,14 @@ static class NodeProblems
 
     public static IEnumerable<ProblemReply> Of(PoolState pool)
     {
-        var problems = pool.Reports
-            .SelectMany(
-                report => report.Warnings.Where(warning => !IsCovered(warning, report, pool)), (report, warning) => (report, warning))
+        var reports = pool.Reports;
+        var guests = GuestVerdict.AllOf(pool).ToLookup(guest => guest.Name);
+        var warnings = reports.SelectMany(report => report.Warnings, (report, warning) => (report, warning))
+            .Where(one => !IsCovered(one.warning, one.report, pool) && !IsOutdated(one.warning, guests[one.warning.Guest ?? ""])).ToList();
+        var named = warnings.Where(one => one.warning.Code is ProblemCode.GuestInterrupted or ProblemCode.HostLost)
+            .Select(one => one.warning.Guest).ToHashSet();
+        var unnamed = guests.SelectMany(same => same).Where(guest => !named.Contains(guest.Name) && IsInFailover(guest, pool));
+        var problems = warnings.Concat(unnamed.Select(guest => (report: pool.Own, warning: WarningOf(guest))))
             .GroupBy(one => one.warning with { Volumes = null })
             .Select(same => Describe(same.First().warning, [.. same.Select(one => one.report)], pool));
         // The order of the codes above puts what guests suffer before its causes.
@@ -49,17 +54,29 @@ static class NodeProblems
             .SelectMany(same => SharedProblems.Fold(Fold([.. same])));
     }
 
+    /// <summary>The SPM notices a start only at its next survey.</summary>
+    static bool IsOutdated(WarningReply warning, IEnumerable<DefinitionReply> namesakes) => warning.Code == ProblemCode.GuestInterrupted
+        && namesakes.FirstOrDefault()?.Verdict!.State is { } state && state != warning.State
+        && state is not (GuestStates.Interrupted or GuestStates.Unknown or GuestStates.Saved);
+
+    /// <summary>Such a guest is a problem also while there is no SPM, or the SPM has not surveyed the guests yet.</summary>
+    static bool IsInFailover(DefinitionReply guest, PoolState pool) => guest.Verdict!.State == GuestStates.Restarting
+        || guest is { State: DefinitionReply.Interrupted, Verdict.State: GuestStates.Interrupted or GuestStates.Unknown }
+        && pool.Find(guest.Host) is { } host && pool.ConditionOf(host) is HostCondition.Lost or HostCondition.Unreachable;
+
+    static WarningReply WarningOf(DefinitionReply guest) =>
+        new(guest.Verdict!.Severity == Severity.Critical ? WarningReply.Bad : WarningReply.Care,
+            $"guest '{guest.Name}': {guest.Verdict.Reason}")
+        {
+            Code = ProblemCode.GuestInterrupted, Guest = guest.Name, State = guest.Verdict.State,
+        };
+
     /// <summary>Another problem states the same cause.</summary>
     static bool IsCovered(WarningReply warning, HostReport report, PoolState pool)
     {
         if (warning.Code is ProblemCode.NoSpm or ProblemCode.HostLostWithDisks)
         {
             return true;
-        }
-        if (warning.Code == ProblemCode.GuestInterrupted)
-        {
-            // The SPM notices a start only at its next survey.
-            return pool.Reports.Exists(one => one.Guests.Any(guest => guest.Name == warning.Guest && guest.State == "running"));
         }
         if (warning is { Code: ProblemCode.FencedHostRuns, HostId: { } fenced })
         {
@@ -77,8 +94,8 @@ static class NodeProblems
         {
             return false;
         }
-        // For a host that holds its host id and is silent, this warning names the cause.
-        return other == SpmProblems.FailedSpm(pool) || pool.ConditionOf(other) is not (HostCondition.Running or HostCondition.Silent);
+        // For a host that holds its host id and does not answer, this warning names the cause.
+        return pool.ConditionOf(other) is not (HostCondition.Running or HostCondition.Unreachable) || other == SpmProblems.FailedSpm(pool);
     }
 
     static ProblemReply Describe(WarningReply warning, List<HostReport> reporters, PoolState pool)
@@ -104,7 +121,9 @@ static class NodeProblems
     static string? TitleOf(WarningReply warning, HostReport report) => (warning.Code, report.Status.Space?.Level) switch
     {
         (ProblemCode.GuestPaused, _) => $"guest '{warning.Guest}' is paused",
-        (ProblemCode.GuestInterrupted, _) => $"guest '{warning.Guest}' is interrupted",
+        (ProblemCode.GuestInterrupted, _) when warning.State == GuestStates.Restarting => $"guest '{warning.Guest}' is being restarted",
+        (ProblemCode.GuestInterrupted, _) when warning.State == GuestStates.Interrupted => $"guest '{warning.Guest}' is down",
+        (ProblemCode.GuestInterrupted, _) => $"guest '{warning.Guest}' may be down",
         (ProblemCode.Space, "full") => "the pool is full",
         (ProblemCode.Space, "reserve") => "only the reserve is left",
         (ProblemCode.Space, "soon") => "the pool will be full soon",
@@ -136,7 +155,7 @@ static class NodeProblems
         var title = first.Code switch
         {
             ProblemCode.GuestPaused => $"{guests.Count} guests are paused",
-            ProblemCode.GuestInterrupted => $"{guests.Count} guests are interrupted",
+            ProblemCode.GuestInterrupted => $"{guests.Count} guests are not known to run",
             _ => $"{guests.Count} guests need attention",
         };
         var folded = first with

@@ -11,6 +11,12 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>Null if the volumes were not read.</summary>
     public DiskIndex? Disks { get; init; }
 
+    /// <summary>The registered guests. Empty if they were not read.</summary>
+    public IReadOnlyList<DefinitionReply> Records { get; init; } = [];
+
+    /// <summary>The last reports of the hosts that do not answer, as far as this node remembers them.</summary>
+    public IReadOnlyList<HostReport> Lost { get; init; } = [];
+
     /// <summary>What could not be read, such as "the volumes", and why.</summary>
     public IReadOnlyDictionary<string, string> Unread { get; init; } = new Dictionary<string, string>();
 
@@ -18,6 +24,8 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     public bool IsPartial { get; init; }
 
     public VolumeNames Names => Disks?.Names ?? VolumeNames.None;
+
+    public bool IsLocal => Own.Status.Kind is not ("block" or "file");
 
     /// <summary>The reports of all hosts that have answered, this node's first.</summary>
     public List<HostReport> Reports =>
@@ -40,7 +48,7 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>Some host is about to return or does not answer, so its problems may be missing.</summary>
     public bool IsIncomplete =>
         IsPartial || Unread.Count > 0 || IsNewcomer
-        || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Silent);
+        || Members.Any(host => ConditionOf(host) is HostCondition.Restarting or HostCondition.Unreachable);
 
     /// <summary>Other hosts accept this node only after their next renewal. Until then, their silence proves nothing.</summary>
     bool IsNewcomer =>
@@ -56,9 +64,15 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         return host.Url is null && HostIdentity.IsLeaseName(host.Name) ? host.Name[..host.Name.LastIndexOf('.')] : host.Name;
     }
 
+    /// <summary>A node that has changed its host id leaves its name on the former one.</summary>
+    public HostReply? Find(string? name) => Hosts.Where(host => host.Name == name).MinBy(ConditionOf);
+
+    public HostAnswer? AnswerOf(HostReply host) =>
+        host.HostId == Own.Status.HostId ? new HostAnswer(Own, null) : Answers.GetValueOrDefault(host.HostId);
+
     public HostCondition ConditionOf(HostReply host)
     {
-        var answer = host.HostId == Own.Status.HostId ? new HostAnswer(Own, null) : Answers.GetValueOrDefault(host.HostId);
+        var answer = AnswerOf(host);
         if (answer?.Report is { Status: var status })
         {
             return ConditionOf(status);
@@ -71,11 +85,15 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         {
             return HostCondition.Lost;
         }
+        if (IsNewcomer && (answer is { HasLeft: false } || answer is null && host.State == "unknown"))
+        {
+            return HostCondition.Unknown;
+        }
         if (host.Kind == "joining" || answer is { HasLeft: true } or { IsJoining: true })
         {
             return HostCondition.Restarting;
         }
-        return answer is null || IsNewcomer ? HostCondition.Running : HostCondition.Silent;
+        return answer is null ? HostCondition.Running : HostCondition.Unreachable;
     }
 
     public static bool IsSpmLate(StatusReply status) =>
@@ -100,15 +118,18 @@ enum HostCondition
     /// <summary>Its node is starting, or has only just stopped.</summary>
     Restarting,
 
-    /// <summary>Its node has released the host id.</summary>
-    Stopped,
+    /// <summary>It has not answered this node, which has only just started.</summary>
+    Unknown,
 
     /// <summary>It holds its host id, but its node does not answer.</summary>
-    Silent,
+    Unreachable,
 
     /// <summary>Its node answers, but cannot renew or acquire the host id.</summary>
     WithoutHostId,
 
     /// <summary>It no longer renews its host id.</summary>
     Lost,
+
+    /// <summary>Its node has released the host id.</summary>
+    Stopped,
 }

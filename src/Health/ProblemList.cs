@@ -33,6 +33,10 @@ static class ProblemList
             || report.Tasks.Any(task => IsStuck(task, report, pool)));
     }
 
+    public static bool NeedsRecords(PoolState pool) =>
+        pool.Members.Any(host => pool.ConditionOf(host) is HostCondition.Lost or HostCondition.Unreachable)
+        || pool.Reports.Exists(report => report.Warnings.Any(warning => warning.Code == ProblemCode.GuestInterrupted));
+
     /// <summary>Such a warning is shown with the names of the disks instead of their UUIDs.</summary>
     static bool ConcernsDisks(WarningReply warning) =>
         warning.Volumes is not [] || warning.Guest is not null || warning.Code is ProblemCode.Guest or ProblemCode.TaskStuck;

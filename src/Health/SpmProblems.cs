@@ -19,8 +19,8 @@ static class SpmProblems
             return null;
         }
         var holder = HolderOf(pool);
-        var hasFailed = holder is not null && pool.ConditionOf(holder) is not (HostCondition.Running or HostCondition.Restarting);
-        return hasFailed ? holder : null;
+        return holder is null || pool.ConditionOf(holder) is HostCondition.Running or HostCondition.Restarting or HostCondition.Unknown
+            ? null : holder;
     }
 
     /// <summary>A node knows the SPM lease only while it holds its host id.</summary>
@@ -37,7 +37,7 @@ static class SpmProblems
         {
             return null;
         }
-        return new(ProblemCode.NoSuccessor, Severity.Warning, "no host could take over from the SPM",
+        return new(ProblemCode.NoSuccessor, Severity.Warning, "the SPM has no standby host",
             $"if the SPM '{spm.Name}' fails, no host can take over: {obstacle.Why}", obstacle.Command) { Hosts = obstacle.Hosts };
     }
 
@@ -89,7 +89,7 @@ static class SpmProblems
     {
         var others = pool.Members.Where(host => host.HostId != spm).ToList();
         var running = others.FindAll(host =>
-            pool.ConditionOf(host) is HostCondition.Running or HostCondition.Restarting or HostCondition.Silent);
+            pool.ConditionOf(host) is HostCondition.Running or HostCondition.Restarting or HostCondition.Unreachable or HostCondition.Unknown);
         if (others is [] || running.Exists(host => !host.Maintenance))
         {
             return null;

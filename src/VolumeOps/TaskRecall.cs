@@ -4,7 +4,7 @@ namespace OvirtSpm.VolumeOps;
 static class TaskRecall
 {
     const string Recovery = "it was interrupted, and the SPM will complete it or roll it back. 'spm journal show' shows what that waits "
-        + "for. If it is a former SPM's host that is powered off, see 'spm host confirm-dead'.";
+        + "for. If it is a former SPM's host that has failed, see 'spm host fence' and 'spm host confirm-dead'.";
 
     /// <param name="describe">Describes a volume's current state; null if it has been deleted.</param>
     /// <returns>Null if the journal has no record of the request.</returns>

@@ -24,6 +24,10 @@ sealed class LibvirtMonitors(GuestHost host, TimeProvider clock) : ILibvirt, IGu
             {
                 yield return host.Session = new ScriptedSession(new BorrowedMonitor(qemu, clock));
             }
+            else if (PlainSession.IsOpen(host))
+            {
+                yield return new PlainSession(host, clock);
+            }
             // A cancellable wait would continue on the thread pool.
             await Task.Delay(TimeSpan.FromSeconds(1), clock, CancellationToken.None);
         }

@@ -9,5 +9,7 @@ sealed class RecordedEvents : IPoolHistory
 
     public void Note(PoolEvent happened) => events.Add(happened);
 
+    public IReadOnlyList<PoolEvent> All => events;
+
     public List<string> Of(string kind) => [.. events.Where(one => one.Kind == kind).Select(one => one.Text)];
 }

@@ -118,9 +118,31 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     /// <summary>The hook's script keeps this file from the beginning of a start until QEMU runs.</summary>
     public string StartingMark => $"{root}/run/libvirt/spm/vm.starting";
 
+    /// <summary>The run state of the running domain, as a session reports it.</summary>
+    public string Status { get; set; } = "running";
+
+    /// <summary>libvirt has closed the node's watch, and accepts no other.</summary>
+    public bool IsSilent { get; set; }
+
+    /// <summary>libvirt does not answer the polls of an open watch.</summary>
+    public bool Hangs { get; set; }
+
+    /// <summary>Runs when the power button is pressed, and may fail that call.</summary>
+    public Action? OnButton { get; set; }
+
+    public Task ResumeAsync(Guid guest)
+    {
+        Status = "running";
+        return Task.CompletedTask;
+    }
+
     public Task DestroyAsync(Guid guest) => Release(Exit("destroyed")!);
 
-    public Task ShutDownAsync(Guid guest) => IgnoresButton ? Task.CompletedTask : Release(Exit()!);
+    public Task ShutDownAsync(Guid guest)
+    {
+        OnButton?.Invoke();
+        return IgnoresButton ? Task.CompletedTask : Release(Exit()!);
+    }
 
     public Task SetAutostartAsync(Guid guest, bool isOn)
     {
@@ -217,7 +239,7 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
         {
             Log(ended.Name, $"shutting down, reason={reason}");
         }
-        Running = null;
+        (Running, Status) = (null, "running");
         Directory.Delete($"{root}/run/libvirt/qemu", recursive: true);
         return ended;
     }
@@ -225,7 +247,7 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
     /// <summary>A power cut ends the running domain, and empties <c>/run</c>.</summary>
     public void Reset()
     {
-        Running = null;
+        (Running, Status) = (null, "running");
         Directory.CreateDirectory($"{root}/run").Delete(recursive: true);
     }
 

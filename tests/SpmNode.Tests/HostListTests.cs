@@ -11,7 +11,7 @@ public sealed class HostListTests
         var hosts = Hosts(239);
         hosts[8] = hosts[8] with { State = "dead" };
         hosts[9] = hosts[9] with { Maintenance = true };
-        hosts = hosts.ConvertAll(host => host.HostId > 200 ? host with { Reached = false } : host);
+        hosts = hosts.ConvertAll(host => host.HostId > 200 ? host with { Verdict = new("unreachable", Severity.Warning) } : host);
 
         var groups = HostListVerb.GroupsOf(hosts);
 
@@ -19,7 +19,7 @@ public sealed class HostListTests
         Assert.Equal(
             [
                 "197 further hosts (live): 'h2', 'h3', 'h4' and 194 more hosts",
-                "39 further hosts (live, unreachable): 'h201', 'h202', 'h203' and 36 more hosts",
+                "39 further hosts (unreachable): 'h201', 'h202', 'h203' and 36 more hosts",
                 "'spm host list --all' shows each of them.",
             ],
             HostListVerb.LinesOf(groups));

@@ -3,8 +3,9 @@ namespace OvirtSpm.Api.Client;
 // The registered guests. Except for the list, any shared domain's node on the guest's host serves these requests.
 sealed partial class NodeClient
 {
-    public Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync() =>
-        SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, "v1/definitions");
+    /// <param name="all">Asks all hosts, for the verdicts and the guests that are not registered.</param>
+    public Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync(bool all = false) =>
+        SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, all ? "v1/definitions?all=true" : "v1/definitions");
 
     /// <summary>Stores a guest's definition, NVRAM and TPM state in the pool. The call is idempotent.</summary>
     /// <param name="guest">The name or UUID of a domain that libvirt knows on the node's host, or the name in the XML.</param>

@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Http;
 
@@ -139,7 +140,9 @@ static class ApiServer
         });
         app.MapGet("/v1/hosts", Role.Viewer, async (HttpRequest http) =>
         {
-            var hosts = await node.HostsAsync();
+            var members = await node.HostsAsync();
+            var pool = new PoolState(new(node.Status(), [], [], []), members, new Dictionary<int, HostAnswer>(), default);
+            IReadOnlyList<HostReply> hosts = [.. members.Select(host => host with { Verdict = HostVerdict.Of(pool, host) })];
             return IsFromHost(http) ? hosts : [.. hosts.Select(host => host.ForUser(hasGateway && host.HostId == 0))];
         });
         app.MapGet("/metrics", Role.Metrics, () => Results.Text(node.Metrics(), "text/plain; version=0.0.4; charset=utf-8"));

@@ -33,7 +33,6 @@ static class DefinitionRoutes
             return await definitions.StepAsync(step);
         }
 
-        app.MapGet("/v1/definitions", Role.Viewer, async () => node.Definitions is { } all ? await all.ListAsync() : []);
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
                 ApiServer.Audited(node, http, steps.RegisterAsync(guest, request?.Xml, request?.Restart)));
@@ -59,7 +58,15 @@ static class DefinitionRoutes
         if (step.Action is DefinitionAction.Restore or DefinitionAction.Register or DefinitionAction.Unregister
             or DefinitionAction.Receive or DefinitionAction.Drop or DefinitionAction.BeginRollback or DefinitionAction.EndRollback)
         {
-            var what = $"guest {step.Action.ToString().ToLowerInvariant()} '{reply.Guest?.Name ?? step.Guest}'";
+            var guest = $"'{reply.Guest?.Name ?? step.Guest}'";
+            var what = step.Action switch
+            {
+                DefinitionAction.Receive => $"move the definition of guest {guest} into this domain",
+                DefinitionAction.Drop => $"move the definition of guest {guest} out of this domain",
+                DefinitionAction.BeginRollback => $"begin to return guest {guest} to an earlier state",
+                DefinitionAction.EndRollback => $"return guest {guest} to an earlier state",
+                _ => $"guest {step.Action.ToString().ToLowerInvariant()} {guest}",
+            };
             Audit.Describe(http.HttpContext, what);
             Operators.Note(node.History, http, what);
         }

@@ -3,12 +3,19 @@ using OvirtSpm.Health;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>The pool's health, and the reports of backups on which it depends.</summary>
+/// <summary>The health of the pool and its guests, and the reports of backups on which it depends.</summary>
 static class HealthRoutes
 {
     public static void Map(WebApplication app, INodeService node, ApiServerOptions options)
     {
-        var survey = new HealthSurvey(new NodePoolSource(node, options.Others, options.Disks), TimeProvider.System);
+        var source = new NodePoolSource(node, options.Others, options.Disks);
+        var survey = new HealthSurvey(source, TimeProvider.System);
+        app.MapGet("/v1/definitions", Role.Viewer, async (bool? all) =>
+        {
+            var state = all == true ? await survey.ReadAsync() : null;
+            var records = await source.DefinitionsAsync();
+            return state is null ? records : GuestVerdict.AllOf(state with { Records = records });
+        });
         app.MapGet("/v1/health", Role.Viewer, async (ushort? limitMilliseconds) => ProblemList.Of(
             limitMilliseconds is { } limit ? await survey.ReadAsync(TimeSpan.FromMilliseconds(limit)) : await survey.ReadAsync()));
         app.MapGet("/v1/backup-runs", Role.Viewer, () => node.Backups?.Runs ?? []);

@@ -48,6 +48,7 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
     readonly CancellationTokenSource ended = new();
     readonly long startedAt = clock.GetTimestamp();
     IReadOnlyList<HostReply> hosts = pool.KnownHosts();
+    IReadOnlyList<DefinitionReply> records = [];
     DiskIndex? disks;
     TimeSpan volumesPause = VolumesInterval;
     long drawnAt = clock.GetTimestamp();
@@ -142,10 +143,13 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
                 return;
             }
             var own = pool.Own();
-            var running = hosts.Where(HostAnswer.MayAnswer).Select(host => host.HostId);
+            var running = hosts.Where(host => host.MayAnswer()).Select(host => host.HostId);
             var answered = answers.IntersectBy(running, one => one.Key).ToDictionary();
             answered[own.Status.HostId] = new HostAnswer(own, null);
-            var state = new PoolState(own, hosts, answered, clock.GetUtcNow()) { Disks = disks, Unread = troubles.ToDictionary() };
+            var state = new PoolState(own, hosts, answered, clock.GetUtcNow())
+            {
+                Disks = disks, Records = records, Unread = troubles.ToDictionary(),
+            };
             Rows.Put("history", space.Samples);
             PoolPicture.Draw(Rows, state, lost.Update(state), loads);
             drawnAt = clock.GetTimestamp();
@@ -192,7 +196,7 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
         {
             var volumes = await OfLunAsync(Volumes, ListVolumesAsync());
             var registered = await OfLunAsync(Volumes, pool.DefinitionsAsync());
-            disks = new DiskIndex(volumes);
+            (records, disks) = (registered, new DiskIndex(volumes));
             Rows.Put("registered", registered.Select(guest => ($"{guest.Uuid}", (object)guest)));
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }

@@ -11,15 +11,19 @@ static class PoolPicture
     /// <param name="lost">The last reports of the hosts that do not answer.</param>
     public static void Draw(LiveRows rows, PoolState pool, List<HostReport> lost, IReadOnlyDictionary<int, HostLoadReply?> loads)
     {
-        var (own, hosts, answers) = (pool.Own.Status, pool.Hosts, pool.Answers);
+        var (own, hosts) = (pool.Own.Status, pool.Hosts);
         var reports = pool.Reports.OrderBy(report => report.Status.HostId).ToList();
         var space = reports.Find(report => report.Status.Role == HostReport.Leading)?.Status.Space;
         rows.Put("health", ProblemList.Of(pool));
         rows.Put("hosts", hosts.Where(host => OfflineHostIds.IsListed(host) && !HostRemoval.IsHolder(host.Name)).Select(host =>
-            ($"{host.HostId}",
-                (object)HostRow.Of(host with { Name = pool.NameOf(host) }, answers.GetValueOrDefault(host.HostId), own, loads.GetValueOrDefault(host.HostId)))));
+            ($"{host.HostId}", (object)HostRow.Of(host, pool, loads.GetValueOrDefault(host.HostId)))));
         rows.Put("guests", reports.SelectMany(report => Guests(report, null, pool.Names))
             .Concat(lost.SelectMany(report => Guests(report, "unknown", pool.Names))));
+        if (pool.Disks is not null)
+        {
+            rows.Put("verdicts", GuestVerdict.AllOf(pool with { Lost = lost }).Select(guest =>
+                (guest.Unregistered == true ? $"{guest.Host}/{guest.Name}" : $"{guest.Uuid}", (object)guest)));
+        }
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
         rows.Put("tasks", Tasks(reports, pool.Names));

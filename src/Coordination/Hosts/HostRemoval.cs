@@ -70,8 +70,8 @@ sealed class HostRemoval(Membership membership, PoolFence fence, Func<int, Task<
     {
         if (await hasVolumes(host.Id))
         {
-            throw Refusal.Conflict($"{host} was not forgotten: volumes are still active on it. Start its node and deactivate them, "
-                + $"or power the host off and run 'spm host confirm-dead {Shell.Word(host.Name)}'.");
+            throw Refusal.Conflict($"{host} was not forgotten: volumes are still active on it. Start its node and deactivate them. "
+                + $"{Advice.ReleaseHost(host.Name)}.");
         }
     }
 

@@ -326,8 +326,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         if (await Peers.IsDownAsync(user))
         {
             throw awaitsFence ? await SilentAsync(user, top) : Taken(AttachRequest.HostDead,
-                "its node is not running, so a guest there may still write. Start that node, or power the "
-                + $"host off and run 'spm host confirm-dead {Shell.Word(name ?? $"{user}")}'.");
+                $"its node is not running, so a guest there may still write. Start that node. {Advice.ReleaseHost(name ?? $"{user}")}.");
         }
         try
         {

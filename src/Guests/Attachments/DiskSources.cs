@@ -163,9 +163,18 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     {
         var address = LibvirtAddress.Of(guest);
         var own = disks.List.All.FindAll(one => one.Guest == address && one is { HasEnded: false, State: not AttachmentState.Reader });
-        return own.IsEmpty ? null : new(
-            own.TrueForAll(one => one.State == AttachmentState.Writer),
-            host.Guests.At(address).Watch?.State is { Connected: true, RunStatus: "running" }, own.Exists(one => one.IsLeaving));
+        var status = host.Guests.At(address).Watch?.State is { Connected: true } state ? state.RunStatus : null;
+        var writes = own.TrueForAll(one => one.State == AttachmentState.Writer);
+        var hold = own switch
+        {
+            _ when !writes => DiskUseReply.Elsewhere,
+            _ when own.Exists(one => one.WasYielded) => DiskUseReply.Superseded,
+            _ when status == "io-error" || !host.Membership.IsValid || host.Membership.ControlArea.Revert.IsRaised =>
+                "its storage has paused it, as 'spm health' explains",
+            _ when own.Exists(disks.IsInTask) => "a task is running on it, as 'spm task list' shows",
+            _ => null,
+        };
+        return own.IsEmpty ? null : new(writes, status == "running", own.Exists(one => one.IsLeaving), status, hold);
     }
 
     /// <summary>Version 1.1.0 does not label NBD elements, so only the record shows that one stands for a whole disk.</summary>

@@ -71,7 +71,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         List<Attachment> claimed;
         using (await list.LockAsync(asked.Disks))
         {
-            list.Update(claimed = Claimed(), one => one with { State = AttachmentState.Yielded });
+            list.Update(claimed = Claimed(), one => one with { State = AttachmentState.Yielded, WasYielded = true });
             await HoldAsync(claimed);
         }
         // A QEMU that was resumed just before its reads were held has cached the image, and must remain its only writer.

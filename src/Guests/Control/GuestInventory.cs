@@ -23,32 +23,40 @@ sealed class GuestInventory(
             return [];
         }
         var site = await silence.SiteOfAsync(await WantedGuest.AmongAsync(guests, host.Node()));
-        var standings = site.Guests.ToLookup(guest => guest.Guest, guest => GuestStanding.Of(guest, site));
-        return [.. guests.OrderBy(guest => guest.Name, StringComparer.Ordinal).Select(guest => Describe(guest, standings[guest.Uuid]))];
+        var wanted = site.Guests.ToLookup(guest => guest.Guest);
+        return [.. guests.OrderBy(guest => guest.Name, StringComparer.Ordinal).Select(guest => Describe(guest, wanted[guest.Uuid], site))];
     }
 
     /// <summary>Like the list, but reads no other guest's record.</summary>
     public async Task<DefinitionReply> DescribeAsync(RegisteredGuest guest)
     {
         var site = await silence.SiteOfAsync(await WantedGuest.AmongAsync([guest], host.Node()));
-        return Describe(guest, site.Guests.Select(wanted => GuestStanding.Of(wanted, site)));
+        return Describe(guest, site.Guests, site);
     }
 
-    static DefinitionReply Describe(RegisteredGuest guest, IEnumerable<GuestStanding> standings)
+    static DefinitionReply Describe(RegisteredGuest guest, IEnumerable<WantedGuest> same, RestartSite site)
     {
-        if (guest.Record is not { IsMoving: false } || standings.FirstOrDefault() is not { } standing)
+        var reply = guest.Describe();
+        if (guest.Record is { IsRollingBack: true })
         {
-            return guest.Describe();
+            return reply with { Standing = GuestStates.Blocked, Reason = "its revert, restore or deletion is not complete" };
         }
-        var state = standing.State switch
+        if (same.FirstOrDefault() is not { } wanted)
         {
-            _ when guest.Record.IsSaved() => DefinitionReply.Saved,
-            Standing.Running => DefinitionReply.Running,
-            Standing.Stopped => DefinitionReply.Stopped,
-            Standing.Stopping => DefinitionReply.Stopping,
-            _ => DefinitionReply.Interrupted,
+            return reply;
+        }
+        var standing = GuestStanding.Of(wanted, site);
+        reply = reply with { Reason = standing.What is "" ? null : $"it {standing.What}" };
+        reply = standing.State switch
+        {
+            Standing.Running => reply,
+            _ when reply.State == DefinitionReply.Saved => reply,
+            Standing.Stopped => reply with { State = DefinitionReply.Stopped },
+            Standing.Stopping => reply with { State = DefinitionReply.Stopping },
+            _ => reply with { State = DefinitionReply.Interrupted, Standing = standing.Shown },
         };
-        return guest.Describe() with { State = state, Reason = standing.What is "" ? null : $"it {standing.What}" };
+        return GuestStanding.RestarterOf(wanted, site) is { } target
+            ? reply with { Standing = GuestStates.Restarting, Reason = $"it is being restarted on '{target}'" } : reply;
     }
 
     /// <summary>H15: the guests that have a disk or their record in this domain, from all records and from this host's libvirt.</summary>

@@ -1,5 +1,6 @@
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Guests.Runs;
@@ -71,14 +72,24 @@ sealed class GuestShutdown(
             {
                 await (request.Force ? host.Libvirt.DestroyAsync(guest.Uuid) : host.Libvirt.ShutDownAsync(guest.Uuid));
             }
-            catch (Refusal) when (!folder.HasProcess(guest.Name))
+            catch (Refusal failed)
             {
-                // The guest has just powered itself off.
-            }
-            catch (Refusal failed) when (!request.Force)
-            {
-                throw Refusal.Conflict($"guest '{guest.Name}' cannot shut down, and may be paused: {failed.Message.TrimEnd('.')}. It stays "
-                    + $"off once it has stopped. To cut its power, run 'spm guest stop {guest.Word} --force'.");
+                // libvirt also refuses a guest that has just powered itself off, and removes its pid file a moment later.
+                for (var polls = 0; polls < 6 && folder.HasProcess(guest.Name); polls++)
+                {
+                    await host.PauseAsync(Poll);
+                }
+                if (!LibvirtFiles.HasExited(folder.Root, guest.Name))
+                {
+                    throw request.Force ? failed : Refusal.Conflict($"guest '{guest.Name}' cannot shut down, and may be paused: "
+                        + $"{failed.Message.TrimEnd('.')}. It stays off once it has stopped. To cut its power, run "
+                        + $"'spm guest stop {guest.Word} --force'.");
+                }
+                if (folder.HasProcess(guest.Name))
+                {
+                    // libvirt is down, and releases the disks when it returns.
+                    return new(Runs: false);
+                }
             }
         }
         return new(folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null);

@@ -1,6 +1,7 @@
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
 
@@ -9,7 +10,7 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Starts a registered guest on this host because a user has asked for that.</summary>
 sealed class ManualStart(
     LiveHost host, DefinitionStore store, LibvirtStarter starts, GuestAdmission admission, StartObstacles obstacles, SavedMemory memory,
-    LocalDefinitions local, GuestFolder folder)
+    LocalDefinitions local, HaltedGuests halted, GuestFolder folder)
 {
     string Self => host.Membership.Identity.Name;
 
@@ -24,7 +25,8 @@ sealed class ManualStart(
             await admission.RequireAsync(guest);
         }
         var notes = new GuestNotes();
-        if (!folder.HasProcess(guest.Name))
+        var hasProcess = folder.HasProcess(guest.Name);
+        if (!hasProcess)
         {
             guest = await memory.FollowAsync(guest);
             if (request.Force)
@@ -38,6 +40,10 @@ sealed class ManualStart(
         }
         OutsideData.RefuseElsewhere(guest, Self);
         var started = await obstacles.WithoutHookCheckAsync(guest.Uuid, () => starts.StartAsync($"{guest.Uuid}", isRestart: false));
+        if (hasProcess)
+        {
+            await halted.ResumeAsync(guest);
+        }
         try
         {
             // A guest that was running already has begun no run, so its pending stop is still in the record.

@@ -43,6 +43,10 @@ sealed record Attachment(Guid Disk, Guid Volume, string Guest, AttachmentState S
     /// <summary>The guest's QEMU is known to take part in the migration with <see cref="Peer"/>.</summary>
     public bool IsMigrating { get; init; }
 
+    /// <summary>G4: another host may have written the disk since the guest last ran here.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WasYielded { get; init; }
+
     /// <summary>The guest has exited, so the disk is detached as soon as possible.</summary>
     public bool HasEnded { get; init; }
 

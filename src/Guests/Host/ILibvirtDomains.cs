@@ -49,6 +49,8 @@ interface ILibvirtDomains
 
     Task StartAsync(Guid guest);
 
+    Task ResumeAsync(Guid guest);
+
     /// <summary>Kills the guest's QEMU.</summary>
     Task DestroyAsync(Guid guest);
 

@@ -36,6 +36,10 @@ static class LibvirtFiles
     public static bool HasPid(string root, string guest) =>
         File.Exists(PidFile(root, guest)) && (guest != "driver" || File.Exists(StatusFile(root, guest)));
 
+    /// <summary>libvirt removes the pid file of a QEMU that has exited only when it notices that.</summary>
+    public static bool HasExited(string root, string guest) =>
+        !HasPid(root, guest) || PidOf(root, guest) is { } pid && Linux.Processes.ProcessIdentity.Of(pid) is null;
+
     /// <returns>The process id of the guest's QEMU; null if libvirt has recorded none.</returns>
     public static int? PidOf(string root, string? guest)
     {

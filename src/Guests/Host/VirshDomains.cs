@@ -42,6 +42,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task StartAsync(Guid guest) => Virsh.RunAsync("start", $"{guest}");
 
+    public Task ResumeAsync(Guid guest) => Virsh.RunAsync("resume", $"{guest}");
+
     public Task DestroyAsync(Guid guest) => Virsh.RunAsync("destroy", $"{guest}");
 
     public Task ShutDownAsync(Guid guest) => Virsh.RunAsync("shutdown", $"{guest}");

@@ -4,7 +4,6 @@ using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Requests;
 using OvirtSpm.Guests.Saves;
-using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Libvirt;
 
@@ -21,18 +20,8 @@ sealed class ExitedGuests(AttachmentService disks, ManagedDisks managed, SavedGu
     public void ForgetStarting(string guest) => starting.TryRemove(guest, out _);
 
     /// <summary>Checks the pid file instead of querying libvirt, which stops before the node does.</summary>
-    public bool HasExited(Attachment attachment)
-    {
-        if (attachment.GuestName is not { } name || starting.ContainsKey(attachment.Guest))
-        {
-            return false;
-        }
-        if (!LibvirtFiles.HasPid(host.Libvirt.Root, name))
-        {
-            return true;
-        }
-        return LibvirtFiles.PidOf(host.Libvirt.Root, name) is { } pid && ProcessIdentity.Of(pid) is null;
-    }
+    public bool HasExited(Attachment attachment) =>
+        attachment.GuestName is { } name && !starting.ContainsKey(attachment.Guest) && LibvirtFiles.HasExited(host.Libvirt.Root, name);
 
     /// <summary>The hook's <c>release</c> call.</summary>
     public async Task ReleaseAsync(DomainXml domain, IReadOnlyList<PoolDisk> found)

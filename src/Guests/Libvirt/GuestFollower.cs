@@ -145,7 +145,7 @@ sealed class GuestFollower(
     async Task<IReadOnlyList<Attachment>?> FollowPollAsync(string guest, GuestState state)
     {
         stop.ForgetStarting(guest);
-        disks.List.Update(disks.List.All.FindAll(one => one.Guest == guest), one => WithCover(one, state));
+        disks.List.Update(disks.List.All.FindAll(one => one.Guest == guest), one => AsPolled(one, state));
         var open = VolumesAt(state.Files);
         AdmitAgain(state.Files);
         var own = disks.List.All.FindAll(one => one.Guest == guest);
@@ -164,10 +164,14 @@ sealed class GuestFollower(
     static bool IsCurrentWriter(Attachment one) => one is { HasEnded: false, State: AttachmentState.Writer };
 
     /// <summary>Once QEMU has exited, the hook records the external snapshots, and knows better than an earlier poll.</summary>
-    Attachment WithCover(Attachment one, GuestState state)
+    Attachment AsPolled(Attachment one, GuestState state)
     {
-        var isCovered = state.Covered.Any(covered => covered.Volume == one.Volume);
-        return IsCurrentWriter(one) && isCovered != one.IsCovered && !stop.HasExited(one) ? one with { IsCovered = isCovered } : one;
+        var seen = one with
+        {
+            IsCovered = state.Covered.Any(covered => covered.Volume == one.Volume),
+            WasYielded = one.WasYielded && state.RunStatus != "running",
+        };
+        return IsCurrentWriter(one) && seen != one && !stop.HasExited(one) ? seen : one;
     }
 
     bool MustBeOpen(Attachment one)

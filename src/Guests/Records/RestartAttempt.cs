@@ -2,7 +2,8 @@ namespace OvirtSpm.Guests.Records;
 
 /// <summary>H25: a restart that a host has admitted, whether or not it has succeeded.</summary>
 /// <param name="Time">By the clock of that host.</param>
-sealed record RestartAttempt(DateTimeOffset Time, string Host)
+/// <param name="Run">The run that it replaces. While that is still the last one, the guest has not begun to run.</param>
+sealed record RestartAttempt(DateTimeOffset Time, string Host, Guid? Run = null)
 {
     public const int Limit = 3;
 

@@ -60,7 +60,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         var removal = new LocalRemoval(host, restoration, local, kept, folder);
         var records = new RecordSteps(host, store, inventory, export, restoration, removal, tidying, folder);
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
-        var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, folder);
+        var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, Restarts.Halted, folder);
         var settings = new GuestSettings(host, store, folder);
         Control = new(store, locator, doubles, manualStart, shutdown, settings, records, admission, memory, inventory, folder);
     }

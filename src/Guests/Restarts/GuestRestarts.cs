@@ -30,6 +30,7 @@ sealed class GuestRestarts
         var survey = new RestartSurvey(host, store, silence, others, machine, Target);
         loop = new RestartLoop(host, store, silence, survey);
         readiness = new ReadinessWatch(host, survey, room);
+        Halted = new HaltedGuests(disks, sources, others, runs, folder);
         stale = new StaleGuests(host, store, runs, HeldDisks);
     }
 
@@ -41,15 +42,18 @@ sealed class GuestRestarts
 
     public HeldDisks HeldDisks { get; }
 
+    public HaltedGuests Halted { get; }
+
     public IRestartTarget Target { get; }
 
-    public IEnumerable<WarningReply> Warnings => loop.Warnings.Concat(readiness.Warnings);
+    public IEnumerable<WarningReply> Warnings => [.. Halted.Warnings, .. loop.Warnings, .. readiness.Warnings];
 
     public Task RunAsync(CancellationToken stop)
     {
         RemoveOwnNotes();
         return Task.WhenAll(
             disks.EveryAsync("restarting guests", Tick, loop.StepAsync, stop),
+            disks.EveryAsync("finding halted guests", 3 * Tick, Halted.StepAsync, stop),
             disks.EveryAsync("destroying stale guests", 5 * Tick, stale.DestroyAllAsync, stop),
             disks.EveryAsync("checking which guests fit", 15 * Tick, Fit.StepAsync, stop),
             disks.EveryAsync("checking the readiness for restarts", 15 * Tick, readiness.StepAsync, stop));

@@ -1,3 +1,4 @@
+using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Restarts;
@@ -10,6 +11,9 @@ sealed record GuestStanding(Standing State, string What = "")
 {
     /// <summary>H29: whether the run is proven to have failed. A guest that is down without it needs a fence first.</summary>
     public bool HasEvidence { get; init; }
+
+    /// <summary>One of <see cref="GuestStates"/>. A guest that may be restarted elsewhere is not always known to be down.</summary>
+    public string Shown { get; init; } = GuestStates.Unknown;
 
     /// <summary>The host that no longer renews its host id, and may still run the guest.</summary>
     public HostStanding? QuietHost { get; init; }
@@ -38,6 +42,11 @@ sealed record GuestStanding(Standing State, string What = "")
         return runner is null || isDenied ? OfLostRun(guest, site) : OfRunner(runner);
     }
 
+    /// <returns>Null unless a host that renews its host id has begun an attempt, whose run has not begun yet.</returns>
+    public static string? RestarterOf(WantedGuest guest, RestartSite site) =>
+        guest is { IsStartedByPool: true, Attempts: [.., var last] } && last.Run == guest.Run
+        && RestartAttempt.IsTooSoon(guest.Attempts, site.Now) && site.Find(last.Host)?.Presence == Presence.Renewing ? last.Host : null;
+
     /// <summary>H20: whether a host that has a guest's disks may still be running that guest.</summary>
     public static bool MayRun(WantedGuest guest, HostStanding holder) => holder switch
     {
@@ -54,7 +63,7 @@ sealed record GuestStanding(Standing State, string What = "")
         DownCause.Rebooted => Failed($"has ended its run on '{guest.Host}' with a reboot"),
         DownCause.WithHost => Failed($"has been off since '{guest.Host}' shut down"),
         DownCause.Saved => Failed($"has been saved since '{guest.Host}' shut down"),
-        _ => new(Standing.Unknown, $"has ended on '{guest.Host}' for an unknown reason"),
+        _ => new(Standing.Unknown, $"has ended on '{guest.Host}' for an unknown reason") { Shown = GuestStates.Interrupted },
     };
 
     static GuestStanding OfRunner(HostStanding runner) => runner switch
@@ -72,17 +81,20 @@ sealed record GuestStanding(Standing State, string What = "")
     {
         var last = site.Find(guest.Host);
         var isSilent = last is { Presence: Presence.Silent, ShowsLife: false };
-        var failure = $"is down after a failure of '{guest.Host}'";
-        if (last is null or { IsGone: true } || guest.Answer is not null || isSilent && site.AreFiles)
+        var failure = Failed($"is down after a failure of '{guest.Host}'");
+        if (last is null or { IsGone: true } || guest.Answer is not null)
         {
-            return Failed(failure);
+            return failure;
         }
-        if (isSilent && guest.Writers?.Contains(guest.Host) != false)
+        if (last.Presence == Presence.Renewing)
         {
-            return new(Standing.Down, failure);
+            return new(Standing.Unknown, $"was interrupted on '{guest.Host}', which has recorded no stop") { Shown = failure.Shown };
         }
-        return new(Standing.Unknown, $"was interrupted on '{guest.Host}', which has recorded no stop");
+        // Its QEMU may outlive the host's node, storage and network.
+        var shown = last.IsOff ? failure : OfRunner(last with { ShowsLife = false });
+        var isLost = isSilent && (site.AreFiles || guest.Writers?.Contains(guest.Host) != false);
+        return new(isLost ? Standing.Down : Standing.Unknown, shown.What) { Shown = shown.Shown, HasEvidence = isLost && site.AreFiles };
     }
 
-    static GuestStanding Failed(string what) => new(Standing.Down, what) { HasEvidence = true };
+    static GuestStanding Failed(string what) => new(Standing.Down, what) { HasEvidence = true, Shown = GuestStates.Interrupted };
 }

@@ -17,20 +17,28 @@ static class GuestWarnings
         var (opening, word) = ($"guest '{guest.Name}' {standing.What}", Shell.Guest(guest.Name, guest.Guest));
         var warning = new WarningReply(guest.IsMarked ? WarningReply.Bad : WarningReply.Care, "")
         {
-            Code = ProblemCode.GuestInterrupted, Guest = guest.Name,
+            Code = ProblemCode.GuestInterrupted, Guest = guest.Name, State = standing.Shown, Cause = $"it {standing.What}",
         };
+        if (decision.StartsOn is { } target)
+        {
+            return warning with
+            {
+                Level = WarningReply.Care, State = GuestStates.Restarting, Cause = $"it is being restarted on '{target}'",
+                Text = $"guest '{guest.Name}' is being restarted on '{target}'",
+            };
+        }
         if (standing.State == Standing.Stopping)
         {
             return guest.DownFor < ShutdownTime ? null : warning with
             {
-                Level = WarningReply.Care, Code = ProblemCode.Guest,
+                Level = WarningReply.Care, Code = ProblemCode.Guest, State = null,
                 Text = $"{opening}. Cut its power with 'spm guest stop {word} --force', or cancel the stop with "
                     + $"'spm guest start {word}' there",
             };
         }
         if (decision.Why is { } why)
         {
-            return warning with { Text = $"{opening}, and is not restarted now: {why.TrimEnd('.')}" };
+            return warning with { Text = $"{opening}. It is not restarted now: {why.TrimEnd('.')}" };
         }
         // The problem of a silent host already names the disks of its unmarked guests.
         var isOnSilentHost = standing.QuietHost is not { Presence: Presence.Left } && (guest.Writers ?? [guest.Host]).Contains(guest.Host);
@@ -62,7 +70,7 @@ static class GuestWarnings
     {
         if (!quiet.ShowsLife)
         {
-            return warning with { Text = $"{warning.Text}, and that machine does not answer. {HeldDisks.Advice(quiet.Name)}" };
+            return warning with { Text = $"{warning.Text}, and that machine does not answer. {Advice.ReleaseHost(quiet.Name)}" };
         }
         var remedy = site.AreFiles
             ? $"start it on another host with 'spm guest start {Shell.Name(warning.Guest!)}'"

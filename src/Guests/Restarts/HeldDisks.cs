@@ -16,8 +16,6 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     readonly LiveHost host = disks.Host;
     readonly ConcurrentDictionary<FenceOrder, SharedRun<Task<string?>>> fences = [];
 
-    public static string Advice(string holder) => $"If that host is powered off, run 'spm host confirm-dead {Shell.Word(holder)}'";
-
     /// <summary>Covers all domains of this host. Their fences run together, so that each finds the host still off.</summary>
     public async Task<List<DiskHolder>> AllAsync(DomainXml portable, FenceOrder? fence)
     {
@@ -70,7 +68,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
         }
         catch (TimeoutException)
         {
-            return $"it is being fenced. {Advice(order.Host)}";
+            return "it is being fenced";
         }
     }
 
@@ -85,7 +83,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
         {
             // Only the refusal for a missing fence agent has that advice already.
             return refused is Refusal { Code: RefusalCode.NotFound } ? refused.Message
-                : $"{refused.Message.TrimEnd('.')}. {Advice(order.Host)}";
+                : $"{refused.Message.TrimEnd('.')}. {Advice.ReleaseHost(order.Host)}";
         }
     }
 }

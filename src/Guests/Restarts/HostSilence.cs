@@ -52,8 +52,16 @@ sealed class HostSilence(LiveHost host)
         return (hosts, string.Join(',', signature));
     }
 
-    public async Task<RestartSite> SiteOfAsync(IReadOnlyList<WantedGuest> guests) =>
-        new((await ReadAsync()).Hosts, guests, host.Clock.GetUtcNow(), SteadyFor) { AreFiles = host.Volumes.AreFiles };
+    public async Task<RestartSite> SiteOfAsync(IReadOnlyList<WantedGuest> guests)
+    {
+        var used = guests.Where(guest => guest.IsOpen).Select(guest => guest.Host).ToHashSet();
+        List<HostStanding> hosts = [];
+        foreach (var member in (await ReadAsync()).Hosts)
+        {
+            hosts.Add(member with { IsGone = used.Contains(member.Name) && await IsGoneAsync(member) });
+        }
+        return new(hosts, guests, host.Clock.GetUtcNow(), SteadyFor) { AreFiles = host.Volumes.AreFiles };
+    }
 
     /// <summary>H29: whether the last boot of a host that does not renew is fenced, or the host is confirmed dead.</summary>
     public async Task<bool> IsGoneAsync(HostStanding member) => member.Presence != Presence.Renewing

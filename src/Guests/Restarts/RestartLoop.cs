@@ -15,6 +15,8 @@ sealed class RestartLoop(LiveHost host, DefinitionStore store, HostSilence silen
     /// <summary>A fence, the revocation of NFS locks, or a rebooted host's release of its disks follows within this time.</summary>
     static readonly TimeSpan Aftermath = TimeSpan.FromMinutes(3);
 
+    readonly StateEvents events = new(host);
+
     /// <summary>When each run was first found not to be as it is wanted.</summary>
     Dictionary<Guid, long> downSince = [];
     string? signature;
@@ -33,6 +35,7 @@ sealed class RestartLoop(LiveHost host, DefinitionStore store, HostSilence silen
         if (host.Leader() is not LeaderRoute.Here)
         {
             (signature, downSince, Warnings, lastRound) = (null, [], [], Task.CompletedTask);
+            events.FormerSpm = (host.Leader() as LeaderRoute.There)?.HostId ?? events.FormerSpm;
             return;
         }
         if (silence.SteadyFor == TimeSpan.Zero)
@@ -117,6 +120,7 @@ sealed class RestartLoop(LiveHost host, DefinitionStore store, HostSilence silen
     {
         var site = await survey.ReadAsync(unread);
         site = site with { Guests = [.. site.Guests.Select(guest => guest with { DownFor = DownFor(guest) })] };
+        events.Record(site);
         var round = new RestartRound(site, survey.NodeOf);
         var waiting = await round.RunAsync();
         return (site, waiting, round.HasFenced);

@@ -10,6 +10,9 @@ sealed record RestartDecision(WantedGuest Guest, GuestStanding Standing, IReadOn
 {
     /// <summary>The guest only has to wait, so the guests of later orders wait too.</summary>
     public bool IsPending { get; init; }
+
+    /// <summary>The host on which an attempt is under way.</summary>
+    public string? StartsOn { get; init; }
 }
 
 /// <summary>Decides which guests are restarted, where, and which hosts may be fenced for that. It depends only on its arguments.</summary>
@@ -62,11 +65,11 @@ static class RestartPlan
     {
         if (WhyHeldBack(site, guest) is { } why)
         {
-            return new(guest, standing, [], why);
+            return new(guest, standing, [], why) { StartsOn = GuestStanding.RestarterOf(guest, site) };
         }
         if (WhyPending(site, guest) is { } wait)
         {
-            return new(guest, standing, [], wait) { IsPending = true };
+            return new(guest, standing, [], wait) { IsPending = true, StartsOn = guest.Answer?.StartsOn };
         }
         // Only the last host has the saved memory, and autostart means no other host.
         var staysHome = guest.Down == DownCause.Saved || !guest.IsMarked;

@@ -4,7 +4,7 @@ using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>Finds the marked guests that could not be restarted if their host failed now. It depends only on its argument.</summary>
+/// <summary>Finds the marked guests that would not be restarted if their host failed now. It depends only on its argument.</summary>
 static class RestartReadiness
 {
     public static IEnumerable<string> Of(RestartSite site)
@@ -19,7 +19,7 @@ static class RestartReadiness
             }
             foreach (var same in ProblemsOf(site, host, guests).GroupBy(problem => problem.Why, problem => problem.Guest.Name))
             {
-                yield return $"{Words.Named("guest", [.. same.Order(StringComparer.Ordinal)])} could not be restarted if '{host.Name}' "
+                yield return $"{Words.Named("guest", [.. same.Order(StringComparer.Ordinal)])} would not be restarted if '{host.Name}' "
                     + $"failed: {same.Key}";
             }
         }

@@ -116,7 +116,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         }
         if (reply?.Holders is not [var holder, ..])
         {
-            return decision with { Why = reply?.Why ?? decision.Why };
+            return decision with { Why = reply?.Why ?? decision.Why, StartsOn = reply?.StartsOn ?? decision.StartsOn };
         }
         var guest = decision.Guest;
         var holders = reply.Holders.Select(one => site.Find(one.Host)).OfType<HostStanding>();
@@ -127,7 +127,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         var held = $"'{holder.Host}' still has its disks";
         if (site.Find(holder.Host) is { IsInMaintenance: true, Presence: not Presence.Renewing })
         {
-            return decision with { Why = $"{held}, and is not fenced in maintenance mode. {HeldDisks.Advice(holder.Host)}" };
+            return decision with { Why = $"{held}, and is not fenced in maintenance mode. {Advice.ReleaseHost(holder.Host)}" };
         }
         return decision with { Why = refusals[holder.Host].FirstOrDefault() is { } refusal ? $"{held}: {refusal.Why}" : held };
     }

@@ -59,7 +59,8 @@ sealed class RestartTarget(
 
     /// <summary>The SPM goes on to another host, so an admission that is late must not lead to a start any more.</summary>
     RestartReply ReplyOfLate(Admission admission) => admission.TryAbandon() || !admission.IsStarting
-        ? new(RestartOutcome.Declined, "it has not responded in time") : new(RestartOutcome.Waits, $"'{Self}' is still starting it");
+        ? new(RestartOutcome.Declined, "it has not responded in time")
+        : new(RestartOutcome.Waits, $"'{Self}' is still starting it") { StartsOn = Self };
 
     async Task<RestartReply> AnswerAsync(RegisteredGuest guest, RestartRequest request)
     {
@@ -152,7 +153,7 @@ sealed class RestartTarget(
         }
         if (request.OnlyFindsHolders)
         {
-            return new(RestartOutcome.Waits, $"its disks are free, but nothing proves that failure. {HeldDisks.Advice(request.Host)}");
+            return new(RestartOutcome.Waits, $"its disks are free, but nothing proves that failure. {Advice.ReleaseHost(request.Host)}");
         }
         if (!await room.TryReserveAsync(note))
         {
@@ -170,7 +171,7 @@ sealed class RestartTarget(
 
     async Task<RestartReply> AttemptAsync(RegisteredGuest guest, RestartNote note, FenceOrder? fence)
     {
-        var attempt = new RestartAttempt(host.Clock.GetUtcNow(), Self);
+        var attempt = new RestartAttempt(host.Clock.GetUtcNow(), Self, note.Run);
         try
         {
             // H25: the attempt counts first, because a start can take this host down.

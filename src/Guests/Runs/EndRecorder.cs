@@ -77,11 +77,15 @@ sealed class EndRecorder(LiveHost host, DefinitionStore store, GuestFolder folde
         {
             return;
         }
-        if (end is { IsHostStopping: false } && end.IsCrash())
+        var isCrash = end is { IsHostStopping: false } && end.IsCrash();
+        if (isCrash || record.Down is DownCause.Rebooted or DownCause.Unknown)
         {
-            var text = $"the QEMU of guest '{guest.Name}' has crashed on '{record.Host}'";
+            var cause = record.Down == DownCause.Rebooted ? "with a reboot" : "for an unknown reason";
+            var text = isCrash ? $"the QEMU of guest '{guest.Name}' has crashed on '{record.Host}'"
+                : $"guest '{guest.Name}' has ended its run on '{record.Host}' {cause}";
             host.Log.Warn(text);
-            host.Node().History.Note(PoolEvent.Of(EventKind.GuestCrashed, text) with { Guest = guest.Name });
+            var kind = isCrash ? EventKind.GuestCrashed : EventKind.GuestState;
+            host.Node().History.Note(PoolEvent.Of(kind, text) with { Guest = guest.Name });
         }
         if (record.Down is not null)
         {

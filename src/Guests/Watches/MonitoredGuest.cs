@@ -60,7 +60,7 @@ sealed class MonitoredGuest
         lock (guard)
         {
             return new GuestReply(
-                Name, Qmp, state.Connected ? state.RunStatus : "not connected",
+                Name, Qmp, state.Connected ? state.RunStatus : GuestReply.NotConnected,
                 // While the monitor is connected, a lost disk has been removed from the guest, so omit it.
                 [.. state.Disks.Where(disk => !state.Connected || disk.Phase != DiskPhase.Lost).Select(Describe)],
                 state.Detail.Length > 0 ? state.Detail : state is { Connected: true, Disks.Count: 0 } ? NoDiskHere : null,

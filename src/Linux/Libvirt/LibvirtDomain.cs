@@ -228,7 +228,7 @@ sealed unsafe class LibvirtDomain : SafeHandle
         {
             subscribed.GetValueOrDefault(opaque)?.End("the domain is not running");
         }
-        else if (change is Suspended or Resumed)
+        else if (change is Suspended or Resumed or Crashed)
         {
             Raise(opaque, change == Resumed ? new GuestEvent.Resumed() : new GuestEvent.Paused());
         }

@@ -82,6 +82,10 @@ sealed class LibvirtSession(LibvirtDomain domain, StatusFiles statusFiles, TimeP
         (StateRunning, _) => "running",
         (StatePaused, PausedOnError) => "io-error",
         (StatePaused, PausedForMigration or PausedPostCopy or PausedPostCopyFailed) => "migrating",
+        (StateCrashed, _) or (StatePaused, PausedByPanic) => "guest-panicked",
+        (StatePaused, PausedByWatchdog) => "watchdog",
+        // libvirt has no reason for a pause that QEMU has begun by itself.
+        (StatePaused, PausedUnknown or PausedByApiError) => "internal-error",
         (StateShutOff, _) => throw domain.End("the domain is not running"),
         _ => "paused",
     };

@@ -30,7 +30,7 @@ sealed class SystemLibvirt(TimeProvider clock) : ILibvirt
     {
         public string Name => LibvirtAddress.Of(uuid);
 
-        public string Trouble { get; private set; } = "libvirt is starting the domain";
+        public string Trouble { get; private set; } = GuestReply.Starting;
 
         public event Action? Changed;
 

@@ -21,6 +21,9 @@ public sealed record GuestState(
     /// <summary>QEMU is connected, and has so far refused every query for its disks.</summary>
     public bool IsUnreadable { get; init; }
 
+    /// <summary>Since when no poll has found the guest running or paused on request. Null between two polls that do.</summary>
+    public long? DoubtedSince { get; init; }
+
     /// <summary>The reason of <see cref="GuestEvent.ShutDown"/> in the last session; null if there was no such event.</summary>
     public string? ShutdownReason { get; init; }
 

@@ -28,6 +28,7 @@ public sealed partial class GuestWatch
     private ITimer? pollTimer;
     private volatile IGuestSession? session;
     private long sessions, runChanges;
+    private long? doubtedSince;
     private bool hasPolled, polling, pollAgain;
     private BlockState? lastPoll;
     private string runStatus = "unknown", pollTrouble = "";
@@ -55,7 +56,8 @@ public sealed partial class GuestWatch
         (connection, this.requests, this.findVolume) = (monitor, requests, findVolume);
         connection.Changed += () => Post(static () => { });
         disks = new(findVolume, requests, policy, clock, instruments, this.options, Post, SetThreshold, Resume, PollIfPaused);
-        state = new(name, false, runStatus, connection.Trouble, 0, [], pause.Policy, false);
+        doubtedSince = clock.GetTimestamp();
+        state = new(name, false, runStatus, connection.Trouble, 0, [], pause.Policy, false) { DoubtedSince = doubtedSince };
     }
 
     /// <summary>The detail of a watch whose monitor lacks the commands of a virtual machine.</summary>
@@ -127,6 +129,8 @@ public sealed partial class GuestWatch
     private void Publish()
     {
         var connected = session is not null && hasPolled;
+        if (!connected || polling || runStatus is not ("running" or "paused"))
+            doubtedSince ??= clock.GetTimestamp();
         var detail = session is null
             ? killed.Length > 0 ? killed : connection.Trouble : pollTrouble.Length > 0 ? pollTrouble : resumeTrouble;
         state = new(
@@ -138,6 +142,7 @@ public sealed partial class GuestWatch
             OtherTargets = disks.OtherTargets,
             Files = lastPoll?.Files ?? [],
             ShutdownReason = shutdownReason,
+            DoubtedSince = doubtedSince,
             IsUnreadable = session is not null && !hasPolled && pollTrouble.Length > 0,
         };
         Changed?.Invoke(state);
@@ -258,6 +263,7 @@ public sealed partial class GuestWatch
     {
         (runStatus, lastPoll) = (polled.RunStatus, polled);
         (hasPolled, pollTrouble) = (true, "");
+        doubtedSince = runStatus is "running" or "paused" ? null : doubtedSince;
         disks.ApplyPoll(polled);
         // A pause or resume during the poll makes the polled pause state stale, so poll again.
         if (sameRun)

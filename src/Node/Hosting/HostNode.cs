@@ -373,14 +373,16 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     Task RecordHostChangesAsync()
     {
-        if (leader.Role?.Term is null)
+        HostRecord? RecordOf(HostView host) => membership.RecordOf(host.Id, host.Generation);
+        Counters.BeforeFenceEvent ??= () => RecordHostChangesAsync();
+        hosts ??= new SeenHosts(History, host => KnownHost.Label(host.Id, RecordOf(host)?.Name),
+            host => volumes.Layers.Claims.IsOff(host.Id) || RecordOf(host) is { } record && volumes.Layers.IsFenced(record));
+        var (isSpm, table) = (leader.Role?.Term is not null, membership.Keeper?.Hosts);
+        if (isSpm || leader.Route() is LeaderRoute.There there && table?.Find(there.HostId) is { } spm
+            && spm.UnchangedFor < LeaseTiming.CloneWatchTime(membership.Timing.IoTimeout) && !volumes.Layers.Claims.IsOff(spm.Id))
         {
-            hosts?.Forget();
-            return Task.CompletedTask;
+            hosts.Update(table?.Snapshot() ?? [], isSpm);
         }
-        (hosts ??= new SeenHosts(History)).Update(
-            membership.Keeper?.Hosts.Snapshot() ?? [],
-            host => KnownHost.Label(host.Id, membership.RecordOf(host.Id, host.Generation)?.Name));
         return Task.CompletedTask;
     }
 

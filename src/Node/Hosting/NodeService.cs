@@ -156,6 +156,7 @@ sealed class NodeService : INodeService
             reached, node.Messages?.TlsOf(id, generation))
         {
             Fenced = node.Messages?.HasJustAnswered(id) != true && record is not null && node.Volumes.Layers.IsFenced(record) ? true : null,
+            CanFence = state != HostState.Live && record is not null && node.Volumes.Layers.Claims.CanFence(record),
         };
     }
 

@@ -69,7 +69,7 @@ static class HostListVerb
 
     static string Common(HostReply host)
     {
-        List<string> parts = [StateAndReach(host)];
+        List<string> parts = [State(host)];
         if (host.Maintenance || host.Preference > 0)
         {
             parts.Add(HostCommands.PreferenceText(host.Preference, host.Maintenance));
@@ -88,7 +88,7 @@ static class HostListVerb
             ["ID", "NAME", "ROLE", "STATE", "GENERATION", "LAST RENEWAL", "SPM PREFERENCE", "TLS", "URL", .. loadColumns],
             hosts.Where(OfflineHostIds.IsListed).Select(h => (string[])
             [
-                $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", StateAndReach(h),
+                $"{h.HostId}", h.Name, h.Kind == "node" ? h.Role : "–", State(h),
                 $"{h.Generation}", $"{h.SinceSeconds:0.0} s", HostCommands.PreferenceText(h.Preference, h.Maintenance),
                 h.Kind == "node" ? Tls(h.Tls) : "", h.Url ?? "", .. LoadCells(h.Load).Take(loadColumns.Length),
             ]));
@@ -97,18 +97,7 @@ static class HostListVerb
     static string[] LoadCells(HostLoadReply? load) =>
         load is null ? ["–", "–", "–"] : [$"{load.Guests}", SizeText.Format(load.UsedBytes), SizeText.Format(Math.Max(0, load.FreeBytes))];
 
-    static string StateAndReach(HostReply host) =>
-        host is { Fenced: true, State: "live" or "unknown" } ? "fenced" : State(host) + (host.Reached == false ? ", unreachable" : "");
-
-    static string State(HostReply host) => host switch
-    {
-        { State: not ("live" or "unknown") } => host.State,
-        { Kind: "joining" } => "joining",
-        { Kind: "left" } => "exited while joining",
-        { Kind: "other" } => $"{host.State}, another program",
-        { State: "unknown" } => "unknown until its next renewal",
-        _ => host.State,
-    };
+    static string State(HostReply host) => host.Verdict?.State ?? host.State;
 
     static string Tls(string? mode) => mode == "only" ? "required" : mode ?? "";
 }

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using OvirtSpm.Monitor.Guests;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Domains;
 
@@ -68,57 +67,28 @@ static class GuestList
 
     static List<GuestListEntry> WithSpace(IEnumerable<GuestListEntry> guests, IEnumerable<DiskSummary> disks)
     {
-        Dictionary<string, long> used = [];
-        foreach (var disk in disks.Where(disk => VolumePart.IsTop(disk.Top)))
+        var tops = disks.Where(disk => VolumePart.IsTop(disk.Top)).ToList();
+        var (byId, byVolume) = (tops.ToLookup(disk => disk.Top.DiskId), tops.ToLookup(disk => disk.Top.Volume));
+        long UsedBy(GuestListEntry guest) =>
+            guest.Disks.SelectMany(id => byId[id].Concat(byVolume[id])).Distinct().Sum(one => one.UsedBytes);
+        return [.. guests.Select(guest => guest with { UsedBytes = UsedBy(guest) })];
+    }
+
+    static async Task<Listing> ReadAsync(NodeClient node)
+    {
+        var guests = await node.DefinitionsAsync(all: true);
+        foreach (var host in (await node.HostsAsync()).Where(host => host.MayAnswer() && host.Reached == false))
         {
-            used[disk.Top.DiskId] = used[disk.Top.Volume] = disk.UsedBytes;
+            CommandContext.Note($"warning: '{host.Name}' does not answer, so only its registered guests are listed");
         }
-        return [.. guests.Select(guest => guest with { UsedBytes = guest.Disks.Distinct().Sum(used.GetValueOrDefault) })];
+        return new([.. guests.Select(RowOf)], DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())));
     }
 
-    static async Task<Listing> ReadAsync(NodeClient node) =>
-        new(await ReadGuestsAsync(node), DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())));
-
-    static async Task<List<GuestListEntry>> ReadGuestsAsync(NodeClient node)
+    static GuestListEntry RowOf(DefinitionReply guest) => new(guest.Name, guest.Verdict?.State ?? guest.State, guest.Host, guest.Revision)
     {
-        var registered = await node.DefinitionsAsync();
-        var watched = await ReadWatchedAsync(node);
-        // A guest that was renamed in libvirt is watched under its new name. During a migration, two hosts watch it.
-        var byAddress = watched.OrderBy(one => one.Guest.State != "running").ToLookup(one => one.Guest.Qmp);
-        var addresses = registered.Select(guest => LibvirtAddress.Of(guest.Uuid)).ToHashSet();
-        return
-        [
-            .. registered.Select(guest => Describe(guest, byAddress[LibvirtAddress.Of(guest.Uuid)].FirstOrDefault())),
-            .. watched.Where(one => !addresses.Contains(one.Guest.Qmp))
-                .Select(one => new GuestListEntry(one.Guest.Name, one.Guest.State, one.Host, null)
-                {
-                    Disks = [.. one.Guest.Disks.Select(disk => disk.Volume)],
-                }),
-        ];
-    }
-
-    /// <summary>The record only knows that a run has begun. The guest's node knows whether it is paused.</summary>
-    static GuestListEntry Describe(DefinitionReply guest, Watched? seen)
-    {
-        var state = guest.State == DefinitionReply.Running && seen is not null && seen.Host == guest.Host ? seen.Guest.State : guest.State;
-        return new(guest.Name, state, guest.Host, guest.Revision)
-        {
-            Restart = guest.Restart, Wanted = guest.Wanted, Reason = guest.Reason, Autostart = guest.Autostart, Order = guest.Order,
-            Hosts = guest.Hosts, MemoryBytes = guest.MemoryBytes, Disks = guest.Disks,
-        };
-    }
-
-    static async Task<List<Watched>> ReadWatchedAsync(NodeClient node)
-    {
-        var own = await node.StatusAsync();
-        var names = (await node.HostsAsync()).Where(host => PoolHosts.MayAnswer(host) && host.HostId != own.HostId)
-            .ToDictionary(host => $"{host.HostId}", host => host.Name);
-        var others = await Task.WhenAll(names.Select(host => PoolHosts.CollectAsync<Watched>(
-            TokenClient.OfUser, node.Address, [host.Key],
-            async there => [.. (await there.GuestsAsync()).Select(guest => new Watched(host.Value, guest))],
-            (_, _) => CommandContext.Note($"warning: '{host.Value}' does not answer, so only its registered guests are listed"))));
-        return [.. (await node.GuestsAsync()).Select(guest => new Watched(own.Name, guest)), .. others.SelectMany(some => some)];
-    }
+        Restart = guest.Restart, Wanted = guest.Wanted, Reason = guest.Verdict?.Reason, Autostart = guest.Autostart, Order = guest.Order,
+        Hosts = guest.Hosts, MemoryBytes = guest.MemoryBytes, Disks = guest.Disks,
+    };
 
     static void Print(List<GuestListEntry> guests, bool asJson, bool namesDomains)
     {
@@ -142,8 +112,6 @@ static class GuestList
         Output.WriteTable(
             [.. columns.Select(column => column.Title)], guests.Select(one => columns.Select(column => column.Of(one)).ToArray()));
     }
-
-    sealed record Watched(string Host, GuestReply Guest);
 
     sealed record Listing(List<GuestListEntry> Guests, IReadOnlyList<DiskSummary> Disks);
 }

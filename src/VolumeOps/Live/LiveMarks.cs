@@ -19,7 +19,7 @@ static class LiveMarks
         { Host: 0 } => "its disk is being snapshotted or reverted to a snapshot. The SPM finishes this automatically",
         _ =>
             $"it is in use by task {mark.Task} of host id {mark.Host}, which has not finished. 'spm task show {mark.Task}' shows what " +
-            "the task is waiting for. If that host is dead, 'spm host confirm-dead' lets the SPM finish the task",
+            "the task is waiting for. If that host has failed, 'spm host fence' or 'spm host confirm-dead' lets the SPM finish it",
     };
 
     /// <summary>The volumes that a guest may write for as long as the operation is open, the uppermost first.</summary>

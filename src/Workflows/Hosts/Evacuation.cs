@@ -330,8 +330,7 @@ sealed class Evacuation(WorkflowContext context, IReadOnlyList<string> nodes, Ru
             return null;
         }
         var advice = isAlive || await ActiveDisksAsync() is []
-            ? "Fix the causes"
-            : $"If that host is powered off and is not fenced, run 'spm host confirm-dead {Shell.Word(source)}'";
+            ? "Fix the causes" : Advice.ReleaseHost(source);
         return Refusal.Conflict($"not moved from '{source}': {string.Join(", ", left)}. {advice}, and repeat the command.");
     }
 }

@@ -16,12 +16,13 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
     /// <summary>A domain or host that does not answer only leaves gaps.</summary>
     public async Task<GuestInfoReply> InfoAsync()
     {
-        var (unfit, reason) = (FindUnfitAsync(), FindReasonAsync());
+        var (unfit, judged) = (FindUnfitAsync(), guest.AskAsync(null, node => node.DefinitionsAsync(all: true)));
         var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
         var list = await GuestSnapshotList.ReadAsync(context, guest, id => pool.WithId(id).FirstOrDefault());
         var drives = await Task.WhenAll(guest.Record.Drives.Select(drive => DescribeAsync(drive, pool, list)));
         var snapshots = list.All(pool).ConvertAll(snapshot => snapshot.Describe());
-        return new(guest.Reply with { Reason = await reason }, drives, snapshots, await unfit);
+        var verdict = (await judged).FirstOrDefault(one => one.Uuid == guest.Reply.Uuid)?.Verdict;
+        return new(guest.Reply with { Verdict = verdict, Reason = verdict?.Reason }, drives, snapshots, await unfit);
     }
 
     async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, GuestSnapshotList list)
@@ -39,17 +40,6 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         {
             Name = disk.Name, Domain = disk.Domain.Name, SizeBytes = top.VirtualSizeBytes, UsedBytes = top.AllocatedBytes + below,
         };
-    }
-
-    /// <summary>The record does not tell that a running guest is paused.</summary>
-    async Task<string?> FindReasonAsync()
-    {
-        if (guest.Reply is not { State: DefinitionReply.Running, Reason: null, Host: { } host })
-        {
-            return guest.Reply.Reason;
-        }
-        var watched = await PoolHosts.CollectAsync(context.Connect, guest.Url, [host], node => node.GuestsAsync());
-        return watched.Find(one => one.Name == guest.Name) is { State: not "running" and var state } ? $"QEMU reports '{state}'" : null;
     }
 
     async Task<Dictionary<string, string>> FindUnfitAsync()

@@ -117,11 +117,13 @@ public sealed class ProblemListTests
     }
 
     [Fact]
-    public async Task A_node_that_has_just_joined_does_not_blame_the_hosts_that_do_not_accept_it_yet()
+    public async Task A_node_that_has_just_joined_neither_blames_the_hosts_that_do_not_accept_it_yet_nor_calls_them_well()
     {
         pool[1].Answers = pool[2].Answers = false;
         pool[3].JoinedSeconds = 3;
-        Assert.Empty((await pool.JudgeAsync(on: 3)).Problems);
+        Assert.Equal(
+            ["the state of 'h1' is not known", "the state of 'h2' is not known"],
+            (await pool.JudgeAsync(on: 3)).Problems.Select(problem => problem.Title));
 
         pool[3].JoinedSeconds = 30;
         Assert.Contains((await pool.JudgeAsync(on: 3)).Problems, problem => problem.Code == ProblemCode.NoSpm);
@@ -255,14 +257,15 @@ public sealed class ProblemListTests
     }
 
     [Fact]
-    public void A_starting_node_that_lists_no_hosts_yet_says_that_it_is_restarting()
+    public void A_starting_node_that_lists_no_hosts_yet_does_not_say_that_all_is_well()
     {
         (pool[2].Margin, pool[2].RestartingSeconds) = (0, 1);
         var own = pool.SeenFrom(2).Own();
         var state = new PoolState(
             own with { Status = own.Status with { JoinedSeconds = null } }, [], new Dictionary<int, HostAnswer>(), pool.Now);
 
-        Assert.Equal("the node of 'h2' is restarting", Assert.Single(ProblemList.Of(state).Problems).Text);
+        Assert.Equal(Severity.Unknown, ProblemList.Of(state).Verdict);
+        Assert.EndsWith("the node of 'h2' is restarting", Assert.Single(ProblemList.Of(state).Problems).Text);
     }
 
     [Fact]

@@ -20,6 +20,8 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
 
     public SpaceReply Space { get; set; } = new(100, 50, PromisedBytes: 200, null, null, 0, 85, "ample");
 
+    public bool CanFence { get; set; }
+
     public bool StorageHangs { get; set; }
 
     public List<PoolEvent> Events { get; } = [];
@@ -71,7 +73,7 @@ sealed class TestPool(TimeProvider clock, int hostCount = 3)
 
         public IReadOnlyList<HostReply> KnownHosts() => pool.Hosts.ConvertAll(host => new HostReply(
             host.Id, host.Name, host.State, 1, host.Name, host.Id == pool.Leader ? "spm" : "hsm", Math.Min(host.Since, self.JoinedSeconds),
-            null, host.Build, 0, host.Maintenance));
+            null, host.Build, 0, host.Maintenance) { CanFence = pool.CanFence, Fenced = host.IsFenced ? true : null });
 
         public Task<IReadOnlySet<int>?> HeldHostIdsAsync() =>
             Task.FromResult<IReadOnlySet<int>?>(pool.Hosts.Where(host => host.HoldsHostId).Select(host => host.Id).ToHashSet());
@@ -131,6 +133,8 @@ sealed class TestHost(int id)
     public double JoinedSeconds { get; set; } = 1e6;
 
     public bool Answers { get; set; } = true;
+
+    public bool IsFenced { get; set; }
 
     public bool Hangs { get; set; }
 

@@ -50,6 +50,12 @@ sealed class RestartModel : IDisposable
     /// <summary>The hosts whose libvirt was asked to start the guest, in order.</summary>
     public List<string> Starts { get; } = [];
 
+    /// <summary>The nodes that are waiting for such a start.</summary>
+    public HashSet<SimProcess> Starting { get; } = [];
+
+    /// <summary>While it is set, <see cref="Pass"/> checks what the hosts say.</summary>
+    public Surfaces? Surfaces { get; set; }
+
     public IEnumerable<string> RunsOn => World.Hosts.Where(host => host.Libvirt.Running is not null).Select(host => host.Name);
 
     public void Dispose() => Site.Dispose();
@@ -68,11 +74,19 @@ sealed class RestartModel : IDisposable
     public DefinitionReply Mark(GuestHost host, bool isMarked) =>
         Site.Step(host, new(DefinitionAction.Register, "vm") { Restart = isMarked }).Guest!;
 
-    public void Pass(int seconds) => World.Scheduler.Run(World.Scheduler.Now + TimeSpan.FromSeconds(seconds), () =>
+    public void Pass(int seconds)
     {
-        Assert.True(RunsOn.Count() < 2, "H10: the guest runs on both hosts");
-        return false;
-    });
+        Surfaces?.Restart();
+        World.Scheduler.Run(World.Scheduler.Now + TimeSpan.FromSeconds(seconds), () =>
+        {
+            Assert.True(RunsOn.Count() < 2, "H10: the guest runs on both hosts");
+            Surfaces?.Check();
+            return false;
+        });
+    }
+
+    /// <summary>Each start takes longer than the SPM waits for its reply.</summary>
+    public void SlowStartsDown() => BeforeHook = host => Task.Delay(TimeSpan.FromSeconds(15), host.Attachments!.Host.Clock);
 
     /// <summary>The warnings with this code that the running nodes have.</summary>
     public List<WarningReply> Warnings(string code) =>
@@ -188,7 +202,10 @@ sealed class RestartModel : IDisposable
     {
         var (node, xml, mark) = (host.Service!, $"{domain.Root}", host.Libvirt.StartingMark);
         Starts.Add(host.Name);
+        var process = host.Process;
+        Starting.Add(process);
         await BeforeHook(host);
+        Starting.Remove(process);
         ScriptedLibvirt.Write(mark, "");
         try
         {

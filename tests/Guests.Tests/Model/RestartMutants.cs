@@ -11,8 +11,8 @@ static class RestartMutants
     public static IReadOnlyList<Mutant> All { get; } =
     [
         new("closed-run-restarted", "H19: a restart replaces a run that has ended",
-            Project, "Runs/RestartNote.cs", "Restarts.WantedGuest.Of(guest) is {",
-            "Restarts.WantedGuest.Of(guest with { Record = guest.Valid with { IsRunning = true } }) is {"),
+            Project, "Runs/RestartNote.cs", "WantedGuest.Of(guest) is {",
+            "WantedGuest.Of(guest with { Record = guest.Valid with { IsRunning = true } }) is {"),
         new("restart-checked-late", "H19: the hook attaches the disks before it checks the run",
             Project, "Requests/GuestDefinitions.cs", "restart.RequireWanted(guest);", ""),
         new("restart-start-fences", "H20: the start of a restart fences like any other",
@@ -40,7 +40,7 @@ static class RestartMutants
         new("noted-end-lost", "H29: an end that only the hook has seen is forgotten at a reboot",
             Project, "Runs/GuestRuns.cs", "ends.IsMissingFrom(guest.Record, noted) ?", "noted.IsHostStopping ?"),
         new("free-disks-prove", "H29: free disks count as evidence of a failure",
-            Project, "Restarts/GuestStanding.cs", "|| guest.Answer is not null ||", "|| guest.Writers is [] ||"),
+            Project, "Restarts/GuestStanding.cs", "|| guest.Answer is not null)", "|| guest.Writers is [])"),
         new("unknown-end-restarted", "H29: an end without a reason counts as a crash",
             Project, "Runs/RunEnd.cs", "DownCause.Crashed : DownCause.Unknown", "DownCause.Crashed : DownCause.Crashed"),
         new("reboot-ends-guest", "H29: a reboot that ends the run counts as a shutdown",

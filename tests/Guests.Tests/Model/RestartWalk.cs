@@ -17,6 +17,7 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
     Action[] Openings =>
     [
         Start, Start, Stop, Migrate, StopDuringMigration, CrashDuringMigration, LoseMedium, Nothing, RebootGuest, PowerFirstRunOff, Save,
+        Halt,
     ];
 
     Action<GuestHost>[] Events =>
@@ -33,6 +34,11 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
     {
         using var model = new RestartModel(seed: seed, prepare: world => world.Power!.IsWatched = seed % 2 == 1);
         var walk = new RestartWalk(model, new TestChoice(seed));
+        model.Surfaces = new Surfaces(model) { IsWanted = () => walk.isWanted == true };
+        if (seed % 3 == 1)
+        {
+            model.SlowStartsDown();
+        }
         try
         {
             for (var round = 0; round < rounds; round++)
@@ -125,6 +131,15 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
         Start();
         model.Save(Runner!);
         (isWanted, isSaved) = (false, true);
+    }
+
+    void Halt()
+    {
+        Start();
+        Runner!.Libvirt.Status = "migrating";
+        PassWithoutNeedlessFence(70);
+        Start();
+        Assert.Equal("running", Runner.Libvirt.Status);
     }
 
     void Stop()

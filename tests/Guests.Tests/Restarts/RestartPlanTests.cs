@@ -111,9 +111,9 @@ public sealed class RestartPlanTests
 
         Assert.Equal(
             [
-                "guests 'a', 'b', 'c' could not be restarted if 'h1' failed: a fence agent for that host is missing. Create its file in "
+                "guests 'a', 'b', 'c' would not be restarted if 'h1' failed: a fence agent for that host is missing. Create its file in "
                     + "/etc/spm/fence on every other host",
-                "guest 'b' could not be restarted if 'h1' failed: the receiving hosts have too little memory left",
+                "guest 'b' would not be restarted if 'h1' failed: the receiving hosts have too little memory left",
             ],
             RestartReadiness.Of(site));
     }

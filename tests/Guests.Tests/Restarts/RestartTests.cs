@@ -188,7 +188,7 @@ public sealed class RestartTests
 
         model.Home.PowerOff();
         model.Pass(30);
-        Assert.Contains("guest 'vm' is down", model.WhyDown());
+        Assert.Equal("guest 'vm' is being restarted on 'host1'", model.WhyDown());
         release.SetResult();
         model.Pass(10);
 
@@ -285,6 +285,6 @@ public sealed class RestartTests
         model.Pass(60);
 
         Assert.Empty(model.Fenced);
-        Assert.Contains("maintenance mode. If that host is powered off, run 'spm host confirm-dead host2'", model.WhyDown());
+        Assert.Contains("maintenance mode. If that host has failed, run 'spm host fence host2'", model.WhyDown());
     }
 }

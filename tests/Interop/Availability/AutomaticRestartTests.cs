@@ -104,7 +104,7 @@ public sealed class AutomaticRestartTests
         rack.SetFlag("hosta/broken");
 
         await rack.A.PowerAsync("off");
-        await rack.B.UntilAsync("{ spm health || true; } | grep \"guest 'vm' is down.*confirm-dead hosta\"");
+        await rack.B.UntilAsync("{ spm health || true; } | grep \"guest 'vm' may be down.*confirm-dead hosta\"");
         await rack.B.DoAsync("""
             umask 077; mkdir /etc/spm/fence/hosta.level2
             for side in left right; do printf '%s\n' agent=fence_rack port=hosta outlet=$side >/etc/spm/fence/hosta.level2/$side; done

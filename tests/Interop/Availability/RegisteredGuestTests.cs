@@ -106,7 +106,7 @@ public sealed class RegisteredGuestTests
         await b.PowerAsync("off");
         await a.RefusedAsync("spm host evacuate hostb --to hosta", "spm host confirm-dead hostb");
         await a.UntilAsync($"{RackHost.Get}/hosts | grep '\"dead\"'");
-        await a.DoAsync("spm guest list --all | grep 'one *interrupted *hostb'");
+        await a.DoAsync("spm guest list --all | grep 'one *unknown *hostb'");
         await a.DoAsync("spm host confirm-dead hostb --yes hostb; spm host evacuate hostb --to hosta");
         await one.RunsOnAsync(a);
         await a.DoAsync("spm guest list --all | grep 'two *stopped *hostb'");

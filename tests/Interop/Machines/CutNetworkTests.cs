@@ -88,7 +88,7 @@ public sealed class CutNetworkTests : IAsyncDisposable
         Assert.Contains("cannot reach it over the network",
             (await machines[asking].TypeAsync($"spm status --url http://{AddressOf(asking)}:7400")).Succeeded().Output,
             StringComparison.Ordinal);
-        Assert.Contains("live, unreachable",
+        Assert.Contains(" unreachable ",
             (await machines[asking].TypeAsync($"spm host list --url http://{AddressOf(asking)}:7400")).Succeeded().Output,
             StringComparison.Ordinal);
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Api.Tests;
-using OvirtSpm.Contracts;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Node.Hosting;
 
@@ -7,24 +6,36 @@ namespace OvirtSpm.SpmNode.Tests.Events;
 
 public sealed class SeenHostsTests
 {
+    readonly NotedEvents noted = new();
+    readonly SeenHosts seen;
+    bool isSecondOff;
+
+    public SeenHostsTests() => seen = new(noted, host => $"host{host.Id}", host => host.Id == 2 && isSecondOff);
+
     [Fact]
-    public void Hosts_that_die_while_this_one_leads_are_told_once_and_again_when_they_are_back()
+    public void A_host_that_is_found_off_is_lost_once_and_back_once()
     {
-        var noted = new NotedEvents();
-        var seen = new SeenHosts(noted);
-        void Look(HostState second, HostState third) => seen.Update([View(2, second), View(3, third)], host => $"host{host.Id}");
-        Look(HostState.Live, HostState.Dead);
-        Look(HostState.Fail, HostState.Dead);
+        isSecondOff = true;
+        Look(HostState.Live, HostState.Free);
+        Look(HostState.Fail, HostState.Free);
         Look(HostState.Dead, HostState.Free);
-        Look(HostState.Dead, HostState.Free);
+        isSecondOff = false;
+        Look(HostState.Live, HostState.Free);
         Look(HostState.Live, HostState.Free);
 
-        Assert.Equal([EventKind.HostLost, EventKind.HostBack], noted.Events.Select(one => one.Kind));
-        Assert.All(noted.Events, one => Assert.StartsWith("host2 is ", one.Text));
-        seen.Forget();
-        Look(HostState.Dead, HostState.Free);
-        Assert.Equal(2, noted.Events.Count);
+        Assert.Equal(["host2 is lost: it was found off, or fenced", "host2 is back"], noted.Events.Select(one => one.Text));
     }
+
+    [Fact]
+    public void A_new_SPM_records_the_loss_of_its_predecessor_but_not_what_that_has_recorded()
+    {
+        Look(HostState.Live, HostState.Dead, isSpm: false);
+        Look(HostState.Dead, HostState.Dead);
+
+        Assert.Equal("host2 is lost: it no longer renews its host id", Assert.Single(noted.Events).Text);
+    }
+
+    void Look(HostState second, HostState third, bool isSpm = true) => seen.Update([View(2, second), View(3, third)], isSpm);
 
     static HostView View(int id, HostState state) => new(id, 1, default, state, default, default, default, 1);
 }

@@ -14,5 +14,5 @@ static class VolumeUsers
     };
 
     /// <summary>R11: the entries of a dead host stay until it returns, is fenced or is confirmed dead.</summary>
-    public static string IfDead(int host) => $"If that host is dead, run 'spm host confirm-dead {Shell.Word(host)}'.";
+    public static string IfDead(int host) => $"{Advice.ReleaseHost($"{host}")}.";
 }

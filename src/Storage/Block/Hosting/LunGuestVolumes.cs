@@ -37,8 +37,8 @@ sealed class LunGuestVolumes(PoolDomain domain, Membership membership, Activatio
             await maps.SetAsync(slot, ActivationMode.Working, generation);
             if ((await maps.ReadAllAsync()).OtherWriters(slot, maps.HostId) is [var other, ..] others)
             {
-                throw Refusal.Blocked($"{volume.Alias} is being changed by host id {other.Host}; try again. If that host is dead, "
-                    + $"run 'spm host confirm-dead {Shell.Word(other.Host)}'.", SlotUser.Fenceable(others));
+                throw Refusal.Blocked($"{volume.Alias} is being changed by host id {other.Host}; try again. "
+                    + VolumeUsers.IfDead(other.Host), SlotUser.Fenceable(others));
             }
             var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);
             RelocationFollower.RefuseRelocating(view.Group, volume.Uuid);

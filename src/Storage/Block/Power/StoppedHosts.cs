@@ -40,7 +40,7 @@ sealed class StoppedHosts(PoolDomain domain, Membership membership, IHostFence p
     }
 
     static WarningReply Warning(HostRecord host) => new(WarningReply.Bad, $"'{host.Name}' has disks in use, its node is stopped, and its "
-        + $"machine does not answer. If it is powered off, run 'spm host confirm-dead {Shell.Word(host.Name)}'")
+        + $"machine does not answer. {Advice.ReleaseHost(host.Name)}")
     {
         Code = ProblemCode.HostLostWithDisks, HostId = host.Host,
     };

@@ -87,7 +87,7 @@ sealed class HostViews(PoolDomain domain, Membership membership, ActivationMaps 
         {
             why = refused.Message.TrimEnd('.');
         }
-        throw Refusal.Conflict($"{what}: {name} has not reported its view of the LUNs ({why}). Start its node and try again; "
-            + $"if the host is powered off for good, run 'spm host confirm-dead {Shell.Word(host)}'.");
+        throw Refusal.Conflict($"{what}: {name} has not reported its view of the LUNs ({why}). Start its node and try again. "
+            + $"{Advice.ReleaseHost($"{host}")}.");
     }
 }

@@ -1,0 +1,122 @@
+using OvirtSpm.Guests.Attachments;
+using OvirtSpm.Guests.Host;
+using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Runs;
+using OvirtSpm.Guests.Store;
+using OvirtSpm.Guests.Watches;
+using OvirtSpm.Health;
+
+namespace OvirtSpm.Guests.Restarts;
+
+/// <summary>Reports this host's guests that make no progress although no user has paused them, and resumes one on request.</summary>
+sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDomains others, GuestRuns runs, GuestFolder folder)
+{
+    /// <summary>With the watch's poll interval, less than a minute. A switchover, or a restart of libvirt, is shorter.</summary>
+    static readonly TimeSpan Limit = TimeSpan.FromSeconds(25), ReconnectWait = TimeSpan.FromSeconds(3);
+
+    readonly LiveHost host = disks.Host;
+
+    public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
+
+    string Self => host.Membership.Identity.Name;
+
+    public Task StepAsync()
+    {
+        var watches = host.Guests.Watches();
+        var now = watches.Select(one => WarningOf(one.Asked, one.Watch.State)).OfType<WarningReply>().ToList();
+        foreach (var warning in now.Where(one => one.Guest is not null)
+            .ExceptBy(Warnings.Select(one => (one.Guest, one.Cause)), one => (one.Guest, one.Cause)))
+        {
+            var (kind, what) = warning.State is null
+                ? (EventKind.Paused, "makes no progress") : (EventKind.GuestState, "is not known to run");
+            Note(kind, warning.Guest, $"{what}: {warning.Cause}");
+        }
+        var running = watches.Where(one => one.Watch.State is { Connected: true, RunStatus: "running" }).Select(one => one.Asked.Name);
+        foreach (var ended in Warnings.IntersectBy(running.Except(now.Select(one => one.Guest)), one => one.Guest))
+        {
+            Note(ended.State is null ? EventKind.Resumed : EventKind.GuestState, ended.Guest, $"is running on '{Self}'");
+        }
+        Warnings = now;
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Does nothing for a guest that runs, or that libvirt is still starting.</summary>
+    public async Task ResumeAsync(RegisteredGuest guest)
+    {
+        var began = host.Clock.GetTimestamp();
+        while (await sources.UseAsync(guest.Uuid) is { Status: null } && host.Clock.GetElapsedTime(began) < ReconnectWait)
+        {
+            await host.PauseAsync(ReconnectWait / 10);
+        }
+        if (await sources.UseAsync(guest.Uuid) is not { Status: { } status and not "running" })
+        {
+            return;
+        }
+        var hold = runs.RunsStale(guest) ? DiskUseReply.Elsewhere : sources.OwnUse(guest.Uuid)?.Hold;
+        if (hold is null)
+        {
+            await others.QueryAsync(node => node.UseAsync(guest.Uuid), (_, use) => (hold = use?.Hold) is not null);
+        }
+        if (hold == DiskUseReply.Superseded || hold is null && status == "guest-panicked")
+        {
+            hold = $"{hold ?? GuestVerdict.WhyHalted(status)}. {RestartAdvice(guest.Word)}";
+        }
+        if (hold is not null)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' is paused on '{Self}', and was not resumed: {hold}.");
+        }
+        await host.Libvirt.ResumeAsync(guest.Uuid);
+    }
+
+    static string RestartAdvice(string word) => $"Restart it with 'spm guest stop {word} --force' and 'spm guest start {word}'";
+
+    WarningReply? WarningOf(WatchGuestRequest guest, GuestState state)
+    {
+        var (name, uuid) = (guest.Name!, LibvirtAddress.DomainOf(guest.Qmp));
+        // The destination of a migration is paused until the guest arrives. Lost disks have a warning of their own.
+        if (state.DoubtedSince is not { } since || host.Clock.GetElapsedTime(since) < Limit || GuestPauses.Warning(name, state) is not null
+            || disks.List.All.Exists(one => one.Guest == guest.Qmp && one.State is AttachmentState.Incoming or AttachmentState.Lost))
+        {
+            return null;
+        }
+        if (state.Connected && uuid is not null && sources.OwnUse(uuid.Value) is { Writes: false })
+        {
+            return new(WarningReply.Care, $"a migration has left a copy of guest '{name}' here, and {DiskUseReply.Elsewhere}");
+        }
+        if (state.Connected && GuestVerdict.WhyHalted(state.RunStatus) is { } why)
+        {
+            return new(WarningReply.Bad, $"guest '{name}' makes no progress, because {why}. {RemedyOf(name, uuid, state.RunStatus)}")
+            {
+                Code = ProblemCode.GuestPaused, Guest = name, Cause = why,
+            };
+        }
+        if (uuid is null || folder.IsStarting(name) && host.Clock.GetElapsedTime(since) < 2 * Limit)
+        {
+            return null;
+        }
+        var hasExited = !folder.IsStarting(name) && LibvirtFiles.HasExited(folder.Root, name);
+        var cause = $"{(hasExited ? "its QEMU has exited, and " : "")}libvirt on '{Self}' does not report its state";
+        return new(hasExited ? WarningReply.Bad : WarningReply.Care,
+            $"guest '{name}' {(hasExited ? "is" : "may be")} down: {cause}. If 'virsh list' fails or hangs there, run "
+            + "'systemctl restart libvirtd'")
+        {
+            Code = ProblemCode.GuestInterrupted, Guest = name, HostId = host.Id, Cause = cause,
+            State = hasExited ? GuestStates.Interrupted : GuestStates.Unknown,
+        };
+    }
+
+    string RemedyOf(string name, Guid? uuid, string status)
+    {
+        var hold = uuid is null ? null : sources.OwnUse(uuid.Value)?.Hold;
+        var mayResume = status is "migrating" or "watchdog" && hold != DiskUseReply.Superseded;
+        if (uuid is null || !folder.Published.Contains(name))
+        {
+            return mayResume ? "Resume it on that host" : "Cut its power, and start it again";
+        }
+        var word = Shell.Guest(name, uuid.Value);
+        return mayResume ? $"Resume it with 'spm guest start {word} --on {Shell.Word(Self)}'" : RestartAdvice(word);
+    }
+
+    void Note(string kind, string? guest, string what) =>
+        host.Node().History.Note(PoolEvent.Of(kind, $"guest '{guest}' {what}") with { Guest = guest });
+}
