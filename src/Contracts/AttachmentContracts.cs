@@ -48,8 +48,11 @@ public sealed record LibvirtHookRequest(string Operation, string Xml)
 public sealed record LibvirtReply(string Directory, IReadOnlyList<string>? Disks = null)
 {
     /// <summary>For a guest that may be registered: the step that the hook must request once all domains have replied.</summary>
-    public DefinitionAction? Next { get; init; }
+    public NextStep? Next { get; init; }
 }
+
+/// <summary>The <see cref="DefinitionStep"/> that the hook sends once all domains have answered.</summary>
+public enum NextStep { Find, Begin, Arrive }
 
 /// <summary>Adds a disk to a libvirt domain, or updates its disk element.</summary>
 /// <param name="Domain">The name or UUID of the libvirt domain.</param>

@@ -78,43 +78,6 @@ public sealed record GuestRecordReply(
     public IReadOnlyList<string>? DefinedOn { get; init; }
 }
 
-public enum RecordAction
-{
-    Read,
-
-    /// <summary>Reads the record, and fails if the other steps would.</summary>
-    Check,
-
-    /// <summary>Stores a snapshot's entry with the present definition and firmware state.</summary>
-    PutSnapshot,
-    DropSnapshot,
-
-    /// <summary>Returns a snapshot's archive, or else that of the record.</summary>
-    ReadArchive,
-
-    /// <summary>Keeps a stopped guest's record on this host, and blocks its starts.</summary>
-    Block,
-    Unblock,
-
-    /// <summary>Removes a blocked guest's definition and firmware files from this host's libvirt.</summary>
-    Undefine,
-
-    /// <summary>Deletes a blocked guest's record.</summary>
-    Delete,
-
-    /// <summary>Saves the edits of the guest on this host without the usual pause.</summary>
-    SaveEdits,
-
-    /// <summary>Changes nothing, and fails if this host would refuse to undefine the guest.</summary>
-    CheckUndefine,
-}
-
-/// <summary>A step of an operation on a whole guest. Only nodes send it.</summary>
-/// <param name="Name">The snapshot's name or, for a block, the command that completes the operation.</param>
-public sealed record RecordStep(RecordAction Action, string? Name = null, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null);
-
-public sealed record RecordStepReply(GuestRecordReply Record, byte[]? Archive = null);
-
 /// <summary>The guests of one host, and its room for further ones.</summary>
 /// <param name="Guests">The number of guests that its libvirt runs.</param>
 /// <param name="UsedBytes">Their memory.</param>

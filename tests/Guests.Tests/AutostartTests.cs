@@ -66,7 +66,7 @@ public sealed class AutostartTests
     public void H26_only_the_host_of_the_guest_clears_autostart_with_virsh()
     {
         using var model = new RestartModel();
-        model.Site.Step(model.Other, DefinitionAction.Define);
+        model.Site.Step(model.Other, new Define("vm"));
         bool After(GuestHost host, bool isOn)
         {
             host.Libvirt.SetAutostartAsync(Vm, isOn);

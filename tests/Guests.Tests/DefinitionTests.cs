@@ -34,7 +34,7 @@ public sealed class DefinitionTests : IDisposable
         Start(A);
         SetFirmware(B, "stale");
         Assert.Contains("is using it there", Assert.Throws<Refusal>(() => Start(B)).Message);
-        Assert.Contains("could run twice", Assert.Throws<Refusal>(() => Step(B, DefinitionAction.Begin, Published(B))).Message);
+        Assert.Contains("could run twice", Assert.Throws<Refusal>(() => Step(B, new Begin("vm", Published(B)))).Message);
         Stop(B);
         Assert.Equal("first first", Stored(B));
 
@@ -135,7 +135,7 @@ public sealed class DefinitionTests : IDisposable
         // H5: the published file stays.
         Assert.Equal(xml, Published(B));
 
-        Step(A, DefinitionAction.Register, Xml());
+        Step(A, new Register("vm", Xml()));
         Start(B);
         Assert.Equal("second second", FirmwareOf(B));
     }
@@ -145,8 +145,8 @@ public sealed class DefinitionTests : IDisposable
     {
         Register("first");
         var old = Published(B);
-        Assert.StartsWith("1-", Step(B, DefinitionAction.Register, old).Guest!.Revision);
-        Assert.StartsWith("2-", Step(A, DefinitionAction.Register, Xml("<vcpu>2</vcpu>")).Guest!.Revision);
+        Assert.StartsWith("1-", Step(B, new Register("vm", old)).Guest!.Revision);
+        Assert.StartsWith("2-", Step(A, new Register("vm", Xml("<vcpu>2</vcpu>"))).Guest!.Revision);
         foreach (var xml in new[] { old, old.Replace(MetadataEntries.Revision.NamespaceName, "urn:other") })
         {
             Assert.Contains("spm guest start vm", Assert.Throws<Refusal>(() => Start(B, xml)).Message);
@@ -158,10 +158,10 @@ public sealed class DefinitionTests : IDisposable
         // The test's imager wipes only the first block of a volume.
         Tear(half: 0);
         Tear(half: 1);
-        Step(A, DefinitionAction.Unregister);
+        Step(A, new Unregister("vm"));
         Assert.Contains("is not registered", Assert.Throws<Refusal>(() => Start(B, old)).Message);
         Stop(B);
-        Assert.StartsWith("1-", Step(A, DefinitionAction.Register, Xml("<vcpu>4</vcpu>")).Guest!.Revision);
+        Assert.StartsWith("1-", Step(A, new Register("vm", Xml("<vcpu>4</vcpu>"))).Guest!.Revision);
         Assert.Contains("outdated", Assert.Throws<Refusal>(() => Start(B, old)).Message);
     }
 
@@ -205,9 +205,9 @@ public sealed class DefinitionTests : IDisposable
     public void A_definition_that_is_leaving_the_domain_starts_no_guest()
     {
         Register("first");
-        Step(B, DefinitionAction.Leave);
+        Step(B, new Leave("vm"));
         Assert.Contains("is moving", Assert.Throws<Refusal>(() => Start(A)).Message);
-        Step(B, DefinitionAction.Stay);
+        Step(B, new Stay("vm"));
         Start(A);
     }
 
@@ -218,7 +218,7 @@ public sealed class DefinitionTests : IDisposable
     [InlineData("<name>vm", "<name>../vm", "not 'vm'")]
     [InlineData("<target dev='vda'/>", "", "<target")]
     public void A_definition_that_other_hosts_cannot_use_is_refused(string part, string replacement, string cause) =>
-        Assert.Contains(cause, Assert.Throws<Refusal>(() => Step(A, DefinitionAction.Register, Xml().Replace(part, replacement))).Message);
+        Assert.Contains(cause, Assert.Throws<Refusal>(() => Step(A, new Register("vm", Xml().Replace(part, replacement)))).Message);
 
     static string Xml(string more = "") => $"""
         <domain><name>vm</name><uuid>{Uuid}</uuid>{more}<os firmware='efi'/><devices><tpm><backend type='emulator'/></tpm>
@@ -245,22 +245,23 @@ public sealed class DefinitionTests : IDisposable
     void Register(string firmware)
     {
         SetFirmware(A, firmware);
-        Step(A, DefinitionAction.Register, Xml());
+        Step(A, new Register("vm", Xml()));
     }
 
-    DefinitionStepReply Step(GuestHost host, DefinitionAction action, string? xml = null) =>
-        world.Await(host.CallAsync(node => node.Definitions!.StepAsync(new(action, "vm", xml))));
+    DefinitionStepReply Step(GuestHost host, DefinitionStep step) =>
+        world.Await(host.CallAsync(node => node.Definitions!.StepAsync(step)));
 
     string Published(GuestHost host)
     {
-        Step(host, DefinitionAction.Find);
+        Step(host, new Find("vm"));
         return host.Folder.Read("vm.xml")!;
     }
 
     LibvirtReply Hook(GuestHost host, string operation, string xml) =>
         world.Await(host.CallAsync(node => node.Libvirt!.HookAsync(new(operation, xml))));
 
-    void Start(GuestHost host, string? xml = null) => Step(host, Hook(host, "prepare", xml ??= Published(host)).Next!.Value, xml);
+    void Start(GuestHost host, string? xml = null) =>
+        Step(host, Model.GuestSite.After(Hook(host, "prepare", xml ??= Published(host)), "vm", xml));
 
     void Stop(GuestHost host)
     {
@@ -276,7 +277,7 @@ public sealed class DefinitionTests : IDisposable
     }));
 
     string Stored(GuestHost reader) => string.Join(' ',
-        GuestArchive.Read(Step(reader, DefinitionAction.Export).Data).Firmware.Files.Values.Select(System.Text.Encoding.UTF8.GetString));
+        GuestArchive.Read(Step(reader, new Export("vm")).Data).Firmware.Files.Values.Select(System.Text.Encoding.UTF8.GetString));
 
     (string, string?) Listed() =>
         Assert.Single(world.Await(B.CallAsync(node => node.Definitions!.ListAsync())).Select(guest => (guest.State, guest.Host)));

@@ -63,7 +63,7 @@ public sealed class EarlierRecordTests
             + GuestSite.DiskXml("vdc", top.Volume).Replace("<source ", "<readonly/><source ");
         var xml = GuestSite.Xml("", GuestSite.Disks[0]).Replace("</devices>", $"{reader}</devices>");
         var archive = new GuestArchive(DomainXml.Parse(xml), FirmwareState.Empty);
-        site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
+        site.Step(site.World.Spm, new Restore("vm", archive.Format()));
         Assert.DoesNotContain("@@", site.Stored()!.Xml);
 
         site.Wait(35);
@@ -111,7 +111,7 @@ public sealed class EarlierRecordTests
         using var site = new GuestSite();
         var host = site.World.Source;
         host.Libvirt.Define(site.Render(host, DomainXml.Parse(GuestSite.Xml("", GuestSite.Disks[0]))));
-        site.Step(host, DefinitionAction.Register);
+        site.Step(host, new Register("vm"));
         site.Start(host);
         site.Stop(host);
         var file = $"{host.SavedFolder}/{GuestSite.Uuid}.json";
@@ -170,7 +170,7 @@ public sealed class EarlierRecordTests
         await start.Device.WriteAsync(start.DeviceOffsetBytes, MarkingImager.Mark);
         var xml = GuestSite.Xml("", image).Replace("<source ", "<source alias='trial' branch='yes' ", StringComparison.Ordinal);
         var archive = new GuestArchive(DomainXml.Parse(xml), FirmwareState.Empty);
-        site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
+        site.Step(site.World.Spm, new Restore("vm", archive.Format()));
         Assert.True(ImageReference.Of(DomainXml.Parse(site.Stored()!.Xml).Disks[0])!.IsBranchWithoutId);
         return branch;
     }

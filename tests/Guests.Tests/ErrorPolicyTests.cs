@@ -136,8 +136,8 @@ public sealed class ErrorPolicyTests : IDisposable
 
         AssertStops(DomainXml.Parse(site.Site.Stored()!.Xml));
         Assert.Equal(revision, site.Site.Stored()!.Revision);
-        Assert.Empty(site.Site.Step(site.Host, DefinitionAction.Define).Guest!.Warnings ?? []);
-        Assert.Equal(revision, site.Site.Step(site.Host, DefinitionAction.Register).Guest!.Revision);
+        Assert.Empty(site.Site.Step(site.Host, new Define("vm")).Guest!.Warnings ?? []);
+        Assert.Equal(revision, site.Site.Step(site.Host, new Register("vm")).Guest!.Revision);
         site.Site.Boot(site.Host, site.Defined);
     }
 
@@ -148,7 +148,7 @@ public sealed class ErrorPolicyTests : IDisposable
         site.Libvirt.Define(PortableXml.Edit(site.Defined, copy => copy.Root.Add(new XElement("title", "edited"))));
 
         RunRound();
-        var defined = site.Site.Step(site.Host, DefinitionAction.Define).Guest!;
+        var defined = site.Site.Step(site.Host, new Define("vm")).Guest!;
 
         Assert.Contains("this host's changes", Assert.Single(defined.Warnings!));
         Assert.Equal("edited", (string?)site.Defined.Root.Element("title"));
@@ -170,7 +170,7 @@ public sealed class ErrorPolicyTests : IDisposable
     {
         site.Libvirt.Define(WithPolicy(site.Defined, "report", null));
 
-        var registered = site.Site.Step(site.Host, DefinitionAction.Register).Guest!;
+        var registered = site.Site.Step(site.Host, new Register("vm")).Guest!;
 
         Assert.DoesNotContain(registered.Warnings ?? [], warning => warning.Contains("edits"));
         AssertStops(DomainXml.Parse(site.Site.Stored()!.Xml));
@@ -201,7 +201,7 @@ public sealed class ErrorPolicyTests : IDisposable
     /// <returns>The revision.</returns>
     string RegisterWithoutPolicy()
     {
-        site.Site.Step(site.Host, DefinitionAction.Register);
+        site.Site.Step(site.Host, new Register("vm"));
         var portable = WithPolicy(DomainXml.Parse(site.Site.Stored()!.Xml), null, null);
         var revision = $"1-{PortableXml.Fingerprint(portable)}";
         site.Site.World.Await(site.Host.CallAsync(async _ =>
@@ -217,7 +217,7 @@ public sealed class ErrorPolicyTests : IDisposable
 
     void AcceptDefinition()
     {
-        var sources = site.Site.Step(site.Host, new(DefinitionAction.Sources, "", $"{site.Defined.Root}")).Disks!;
+        var sources = site.Site.Step(site.Host, new Sources("", $"{site.Defined.Root}")).Disks!;
         var portable = PortableXml.Edit(site.Defined, copy =>
         {
             PortableXml.Clean(copy);

@@ -14,7 +14,7 @@ public sealed class GuestNameTests : IDisposable
     public GuestNameTests()
     {
         A.Libvirt.Define(site.Render(A, DomainXml.Parse(Xml("", Disks[0]))));
-        site.Step(A, DefinitionAction.Register);
+        site.Step(A, new Register("vm"));
         site.Start(A);
         ScriptedLibvirt.Write(FilesOf(A)[1], "keys");
         site.Stop(A);
@@ -33,12 +33,12 @@ public sealed class GuestNameTests : IDisposable
     {
         RenameOnB("shop");
         Assert.Contains("'spm guest register shop'", Assert.Single(WarningsOf(B)));
-        Assert.Contains("'spm guest register shop'", site.Step(B, DefinitionAction.Export).Warnings![^1]);
+        Assert.Contains("'spm guest register shop'", site.Step(B, new Export("vm")).Warnings![^1]);
 
-        var renamed = site.Step(B, new(DefinitionAction.Register, "shop")).Guest!;
+        var renamed = site.Step(B, new Register("shop")).Guest!;
 
         Assert.Equal(("shop", Uuid), (renamed.Name, $"{renamed.Uuid}"));
-        Assert.Null(site.Step(B, DefinitionAction.Find).Guest);
+        Assert.Null(site.Step(B, new Find("vm")).Guest);
         Assert.Contains("keys"u8.ToArray(), FirmwareState.Of(site.Stored()!).Files.Values);
         Assert.Empty(WarningsOf(B));
         Assert.Contains($"'virsh undefine {Uuid} ", Assert.Single(WarningsOf(A)));
@@ -52,7 +52,7 @@ public sealed class GuestNameTests : IDisposable
         B.Libvirt.Define(PortableXml.Edit(DefinedOn(B)!, copy => copy.Root.Element("os")!.ReplaceWith(XElement.Parse(Nvram))));
         B.Libvirt.Define(DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.NewGuid()}</uuid>{Nvram}</domain>"));
 
-        Assert.Contains("'virsh edit shop'", Assert.Throws<Refusal>(() => site.Step(B, new(DefinitionAction.Register, "shop"))).Message);
+        Assert.Contains("'virsh edit shop'", Assert.Throws<Refusal>(() => site.Step(B, new Register("shop"))).Message);
 
         Assert.NotNull(site.Stored());
     }
@@ -61,9 +61,9 @@ public sealed class GuestNameTests : IDisposable
     public void The_leftover_of_a_former_name_does_not_rename_the_guest_back()
     {
         RenameOnB("shop");
-        site.Step(B, new(DefinitionAction.Register, "shop"));
+        site.Step(B, new Register("shop"));
 
-        Assert.Contains("virsh undefine", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Register)).Message);
+        Assert.Contains("virsh undefine", Assert.Throws<Refusal>(() => site.Step(A, new Register("vm"))).Message);
 
         Assert.Equal("shop", DomainXml.Parse(site.Stored()!.Xml).Name);
     }
@@ -74,9 +74,9 @@ public sealed class GuestNameTests : IDisposable
         site.Unregister(B);
         B.Libvirt.Undefine("vm");
         B.Libvirt.Define(site.Render(B, DomainXml.Parse(Xml("", Disks[1]).Replace(Uuid, $"{Guid.NewGuid()}", StringComparison.Ordinal))));
-        site.Step(B, DefinitionAction.Register);
+        site.Step(B, new Register("vm"));
 
-        Assert.Contains($"'virsh undefine {Uuid} ", Assert.Single(site.Step(A, DefinitionAction.Find).Guest!.Warnings!));
+        Assert.Contains($"'virsh undefine {Uuid} ", Assert.Single(site.Step(A, new Find("vm")).Guest!.Warnings!));
         Assert.StartsWith("guest 'vm' cannot be started on this host", Assert.Single(WarningsOf(A)));
 
         A.Libvirt.Undefine("vm");

@@ -18,7 +18,7 @@ public sealed class GuestRuleTests : IDisposable
     {
         A.Libvirt.Define(site.Render(A, DomainXml.Parse(Xml("first", Disks[0], "<os><nvram template='/usr/share/plain.fd'/></os>"))));
         SetFirmware(A, "old");
-        site.Step(A, DefinitionAction.Register);
+        site.Step(A, new Register("vm"));
     }
 
     GuestHost A => site.World.Source;
@@ -30,7 +30,7 @@ public sealed class GuestRuleTests : IDisposable
     [Fact]
     public void H10_a_definition_without_pool_disks_does_not_start_under_a_registered_UUID()
     {
-        site.Step(B, DefinitionAction.Find);
+        site.Step(B, new Find("vm"));
         var xml = $"<domain><name>other</name><uuid>{Uuid}</uuid></domain>";
         Assert.Contains("spm guest start vm", Assert.Throws<Refusal>(() => B.Folder.RefuseRegistered(DomainXml.Parse(xml))).Message);
         B.Folder.RefuseRegistered(DomainXml.Parse(xml.Replace(Uuid, $"{Guid.AllBitsSet}")));
@@ -50,7 +50,7 @@ public sealed class GuestRuleTests : IDisposable
     public void A_leftover_definition_with_the_name_of_a_guest_is_refused_with_the_command_that_removes_it()
     {
         B.Libvirt.Define(DomainXml.Parse($"<domain><name>vm</name><uuid>{Guid.AllBitsSet}</uuid></domain>"));
-        Assert.Contains($"virsh undefine {Guid.AllBitsSet}", Assert.Throws<Refusal>(() => site.Step(B, DefinitionAction.Define)).Message);
+        Assert.Contains($"virsh undefine {Guid.AllBitsSet}", Assert.Throws<Refusal>(() => site.Step(B, new Define("vm"))).Message);
 
         B.Libvirt.Undefine("vm");
         site.Start(B);
@@ -64,18 +64,18 @@ public sealed class GuestRuleTests : IDisposable
         edited.Disks[0].Element.Element("source")!.ReplaceAll(new XAttribute("dev", $"/run/spm/disks/typo.{Guid.AllBitsSet}"));
         A.Libvirt.Define(DomainXml.Parse($"{edited.Root}"));
 
-        Assert.Contains(site.Step(A, DefinitionAction.Register).Guest!.Warnings!, warning => warning.Contains("is in no domain"));
+        Assert.Contains(site.Step(A, new Register("vm")).Guest!.Warnings!, warning => warning.Contains("is in no domain"));
     }
 
     [Fact]
     public void H12_a_migration_keeps_the_unsaved_edits_of_its_destination()
     {
-        site.Step(B, DefinitionAction.Define);
+        site.Step(B, new Define("vm"));
         B.Libvirt.Define(DomainXml.Parse($"{DefinedOn(B)!.Root}".Replace("first", "edited")));
         site.Start(A);
         site.Wait(40);
 
-        site.Step(B, DefinitionAction.Arrive, $"{DefinedOn(A)!.Root}");
+        site.Step(B, new Arrive("vm", $"{DefinedOn(A)!.Root}"));
 
         Assert.Contains(KeptOn(B), archive => $"{archive.Definition.Root}".Contains("edited"));
     }
@@ -84,7 +84,7 @@ public sealed class GuestRuleTests : IDisposable
     public void A_guest_whose_disk_was_exchanged_on_another_host_is_still_listed_as_running()
     {
         site.Start(A);
-        site.Step(B, DefinitionAction.Register, Xml("other disk", Disks[1]));
+        site.Step(B, new Register("vm", Xml("other disk", Disks[1])));
         Assert.Equal(DefinitionReply.Running, Assert.Single(site.World.Await(B.CallAsync(node => node.Definitions!.ListAsync()))).State);
     }
 
@@ -94,10 +94,10 @@ public sealed class GuestRuleTests : IDisposable
     public void H11_another_template_needs_a_registration_which_keeps_the_former_variables(bool isLastHost, string? expected)
     {
         var host = isLastHost ? A : B;
-        site.Step(host, DefinitionAction.Define);
+        site.Step(host, new Define("vm"));
         host.Libvirt.Define(DomainXml.Parse($"{DefinedOn(host)!.Root}".Replace("plain.fd", "keys.fd")));
         Assert.Contains("spm guest register vm", Assert.Throws<Refusal>(() => site.Start(host)).Message);
-        Assert.Contains("UEFI variables", site.Step(host, DefinitionAction.Register).Guest!.Warnings![0]);
+        Assert.Contains("UEFI variables", site.Step(host, new Register("vm")).Guest!.Warnings![0]);
         Assert.Contains(KeptOn(host), archive => archive.Firmware.HasNvram);
 
         // Host A still has the file of the former template.
@@ -109,8 +109,8 @@ public sealed class GuestRuleTests : IDisposable
     public void H11_a_run_with_the_former_template_does_not_save_its_variables()
     {
         site.Start(A);
-        site.Step(B, DefinitionAction.Find);
-        site.Step(B, DefinitionAction.Register, B.Folder.Read("vm.xml")!.Replace("plain.fd", "keys.fd"));
+        site.Step(B, new Find("vm"));
+        site.Step(B, new Register("vm", B.Folder.Read("vm.xml")!.Replace("plain.fd", "keys.fd")));
         SetFirmware(A, "new");
         site.Stop(A);
         site.Start(A);
@@ -121,10 +121,10 @@ public sealed class GuestRuleTests : IDisposable
     public void H11_registering_on_the_last_host_stores_changed_files_and_a_kept_state_can_return()
     {
         SetFirmware(A, "new");
-        site.Step(A, DefinitionAction.Register);
+        site.Step(A, new Register("vm"));
         Assert.Equal("new", StoredNvram());
         SetFirmware(A, Encoding.UTF8.GetString(Assert.Single(KeptOn(A)).Firmware.Files[FirmwareState.Nvram]));
-        site.Step(A, DefinitionAction.Register);
+        site.Step(A, new Register("vm"));
         Assert.Equal("old", StoredNvram());
     }
 
@@ -163,9 +163,9 @@ public sealed class GuestRuleTests : IDisposable
             + "<os><nvram>/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram></os></domain>"));
         SetFirmware(A, "of the other guest");
         Assert.Contains("virsh edit renamed", Assert.Throws<Refusal>(() => site.Start(A)).Message);
-        Assert.Contains("virsh edit renamed", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Register)).Message);
+        Assert.Contains("virsh edit renamed", Assert.Throws<Refusal>(() => site.Step(A, new Register("vm"))).Message);
         Assert.Equal("old", StoredNvram());
-        Assert.Contains(site.Step(A, DefinitionAction.Unregister).Guest!.Warnings!, warning => warning.Contains("same NVRAM file"));
+        Assert.Contains(site.Step(A, new Unregister("vm")).Guest!.Warnings!, warning => warning.Contains("same NVRAM file"));
         Assert.Equal("of the other guest", FirmwareOf(A)[0]);
     }
 
@@ -173,14 +173,14 @@ public sealed class GuestRuleTests : IDisposable
     public void H11_a_rollback_leaves_the_NVRAM_file_of_a_guest_that_once_had_the_name()
     {
         const string Own = "/var/lib/libvirt/qemu/nvram/former_VARS.fd";
-        var backup = site.Step(A, DefinitionAction.Export).Data;
-        site.Step(A, DefinitionAction.Register, Xml("first", Disks[0], $"<os><nvram template='/usr/share/plain.fd'>{Own}</nvram></os>"));
+        var backup = site.Step(A, new Export("vm")).Data!;
+        site.Step(A, new Register("vm", Xml("first", Disks[0], $"<os><nvram template='/usr/share/plain.fd'>{Own}</nvram></os>")));
         A.Libvirt.Define(DomainXml.Parse($"<domain><name>renamed</name><uuid>{Guid.AllBitsSet}</uuid>"
             + "<os><nvram>/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram></os></domain>"));
         SetFirmware(A, "of the other guest");
 
-        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
-        site.Step(A, new(DefinitionAction.EndRollback, Uuid, Data: backup));
+        site.Step(A, new BeginRollback(Uuid, backup));
+        site.Step(A, new EndRollback(Uuid, backup));
         site.Start(A);
 
         Assert.Equal(("old", "of the other guest"), (File.ReadAllText(A.Folder.Root + Own), FirmwareOf(A)[0]));
@@ -196,7 +196,7 @@ public sealed class GuestRuleTests : IDisposable
             .Replace("plain.fd\" />", "plain.fd\">/var/lib/libvirt/qemu/nvram/vm_VARS.fd</nvram>");
         A.Libvirt.Undefine("vm");
         A.Libvirt.Define(DomainXml.Parse(renamed));
-        site.Step(A, DefinitionAction.Unregister);
+        site.Step(A, new Unregister("vm"));
         AssertFirmware(A, "new", "new");
     }
 
@@ -205,13 +205,13 @@ public sealed class GuestRuleTests : IDisposable
     [InlineData("<os><nvram template='/usr/share/plain.fd'/></os>")]
     public void H12_a_guest_that_is_renamed_after_it_was_unregistered_keeps_its_UEFI_variables(string os)
     {
-        site.Step(A, DefinitionAction.Register, Xml("first", Disks[0], os));
+        site.Step(A, new Register("vm", Xml("first", Disks[0], os)));
         site.Unregister(B);
         var renamed = DomainXml.Parse($"{DefinedOn(B)!.Root}".Replace("<name>vm<", "<name>shop<"));
         B.Libvirt.Undefine("vm");
         B.Libvirt.Define(renamed);
 
-        site.Step(B, new(DefinitionAction.Register, "shop"));
+        site.Step(B, new Register("shop"));
 
         Assert.Equal("old", StoredNvram());
     }
@@ -225,11 +225,11 @@ public sealed class GuestRuleTests : IDisposable
         var nvram = $"{B.Folder.Root}/var/lib/libvirt/qemu/nvram/{Name}_VARS.fd";
         B.Libvirt.Define(site.Render(B, DomainXml.Parse(xml)));
         ScriptedLibvirt.Write(nvram, "own");
-        site.Step(B, new(DefinitionAction.Register, uuid));
+        site.Step(B, new Register(uuid));
         File.Delete(nvram);
         site.Start(B);
 
-        var warnings = site.Step(B, new(DefinitionAction.Unregister, Name)).Guest!.Warnings;
+        var warnings = site.Step(B, new Unregister(Name)).Guest!.Warnings;
 
         Assert.Empty(warnings!);
         Assert.Equal("own", File.ReadAllText(nvram));
@@ -242,7 +242,7 @@ public sealed class GuestRuleTests : IDisposable
         SetFirmware(B, "other");
         B.Folder.Write("kept", "not a directory");
         Assert.Contains("no copy", Assert.Throws<Refusal>(() => site.Start(B)).Message);
-        Assert.Contains("no copy", Assert.Throws<Refusal>(() => site.Step(B, DefinitionAction.Unregister)).Message);
+        Assert.Contains("no copy", Assert.Throws<Refusal>(() => site.Step(B, new Unregister("vm"))).Message);
         AssertFirmware(B, "other", "other");
         Assert.Equal("old", StoredNvram());
     }
@@ -253,8 +253,8 @@ public sealed class GuestRuleTests : IDisposable
         // The other disks are empty qcow2 images, which have no version.
         var raw = $"{Guid.AllBitsSet}";
         site.World.Await(B.CallAsync(node => node.AskAsync(new CreateVolumeRequest(raw, Image: raw, 1 << 20, "raw", null))));
-        site.Step(A, DefinitionAction.Register, Xml("raw", raw));
-        var question = new DefinitionStep(DefinitionAction.RanLast, Uuid, Names: [raw]);
+        site.Step(A, new Register("vm", Xml("raw", raw)));
+        var question = new RanLast(Uuid, [raw]);
         GuestHost[] Claimants() => Array.FindAll(site.World.Hosts, host => site.Step(host, question).RanLast == true);
 
         foreach (var host in new[] { A, B, A })
@@ -267,7 +267,7 @@ public sealed class GuestRuleTests : IDisposable
             Assert.Equal([host], Claimants());
         }
 
-        site.Step(B, DefinitionAction.Define);
+        site.Step(B, new Define("vm"));
         site.Prepare(B, DefinedOn(B)!);
         site.Release(B);
         Assert.Empty(Claimants());
@@ -278,7 +278,7 @@ public sealed class GuestRuleTests : IDisposable
     {
         var saved = site.Render(B, DomainXml.Parse(Xml("saved", Disks[1])));
         ScriptedLibvirt.Write($"{B.Folder.Root}/var/lib/libvirt/qemu/save/vm.save", $"LibvirtQemudSave\0\0{saved.Root}\0</domain>");
-        var user = Assert.Single(site.Step(B, DefinitionAction.Users).Users!);
+        var user = Assert.Single(site.Step(B, new Users("vm")).Users!);
         Assert.Equal((GuestUserReply.Saved, "host2"), (user.Libvirt, user.Host));
         Assert.Equal(Disks[..2], user.Disks.Select(disk => disk.Volume));
     }
@@ -287,9 +287,9 @@ public sealed class GuestRuleTests : IDisposable
     public void H16_a_copy_of_an_earlier_revision_is_refused_unless_it_changes_nothing()
     {
         var copy = A.Folder.Read("vm.xml")!;
-        site.Step(A, DefinitionAction.Register, copy.Replace("first", "second"));
-        site.Step(A, DefinitionAction.Register, copy.Replace("first", "second"));
-        Assert.Contains("older than the pool's", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Register, copy)).Message);
+        site.Step(A, new Register("vm", copy.Replace("first", "second")));
+        site.Step(A, new Register("vm", copy.Replace("first", "second")));
+        Assert.Contains("older than the pool's", Assert.Throws<Refusal>(() => site.Step(A, new Register("vm", copy))).Message);
         Assert.Equal("vm", Assert.Single(A.Libvirt.Defined).Name);
     }
 
@@ -297,8 +297,8 @@ public sealed class GuestRuleTests : IDisposable
     public void A_disk_is_detached_from_a_guest_that_runs_beside_an_outdated_definition()
     {
         var xml = A.Folder.Read("vm.xml")!.Replace("</devices>", $"{DiskXml("vdb", Disks[1])}</devices>");
-        site.Step(B, DefinitionAction.Register, xml);
-        site.Step(A, DefinitionAction.Find);
+        site.Step(B, new Register("vm", xml));
+        site.Step(A, new Find("vm"));
         site.Boot(A, DomainXml.Parse(A.Folder.Read("vm.xml")!));
 
         site.World.Await(A.CallAsync(async node =>
@@ -307,7 +307,7 @@ public sealed class GuestRuleTests : IDisposable
             return node;
         }));
         A.Libvirt.Define(PortableXml.Edit(DefinedOn(A)!, copy => PortableXml.SetDisk(copy, "vdb", null)));
-        site.Step(A, new(DefinitionAction.SetDisk, "vm", Names: ["vdb"]));
+        site.Step(A, new SetDisk("vm", ["vdb"]));
 
         Assert.Equal("vda", Assert.Single(DomainXml.Parse(site.Stored()!.Xml).Disks).Target);
     }
@@ -317,11 +317,11 @@ public sealed class GuestRuleTests : IDisposable
     [InlineData("<watchdog model='i6300esb'/>", false)]
     public void The_controller_that_libvirt_adds_for_a_disk_is_registered_unless_there_are_other_edits(string edit, bool isRegistered)
     {
-        site.Step(A, DefinitionAction.Define);
+        site.Step(A, new Define("vm"));
         var devices = $"<devices>{DiskXml("sda", Disks[1])}<controller type='scsi' index='0'/>{edit}";
         A.Libvirt.Define(site.Render(A, DomainXml.Parse($"{DefinedOn(A)!.Root}".Replace("<devices>", devices))));
 
-        site.Step(A, new(DefinitionAction.SetDisk, "vm", Names: ["sda"]));
+        site.Step(A, new SetDisk("vm", ["sda"]));
 
         Assert.Equal(2, DomainXml.Parse(site.Stored()!.Xml).Disks.Count());
         Assert.Equal(isRegistered, site.Stored()!.Xml.Contains("<controller"));
@@ -332,11 +332,11 @@ public sealed class GuestRuleTests : IDisposable
     public void An_unsaved_edit_of_a_controller_is_not_registered_with_a_disk()
     {
         const string Controller = "<controller type=\"scsi\" index=\"0\"";
-        site.Step(A, DefinitionAction.Register, A.Folder.Read("vm.xml")!.Replace("</devices>", $"{Controller}/></devices>"));
+        site.Step(A, new Register("vm", A.Folder.Read("vm.xml")!.Replace("</devices>", $"{Controller}/></devices>")));
         var edited = $"{DefinedOn(A)!.Root}".Replace(Controller, $"{DiskXml("sda", Disks[1])}{Controller} model='virtio-scsi'");
         A.Libvirt.Define(site.Render(A, DomainXml.Parse(edited)));
 
-        site.Step(A, new(DefinitionAction.SetDisk, "vm", Names: ["sda"]));
+        site.Step(A, new SetDisk("vm", ["sda"]));
 
         Assert.Equal(2, DomainXml.Parse(site.Stored()!.Xml).Disks.Count());
         Assert.DoesNotContain("virtio-scsi", site.Stored()!.Xml);
@@ -357,24 +357,24 @@ public sealed class GuestRuleTests : IDisposable
         site.Start(A);
         A.Libvirt.Run(site.Render(A, PortableXml.Edit(A.Libvirt.Running!, copy =>
             copy.Root.Element("devices")!.Add(XElement.Parse(DiskXml("vdb", Disks[1]))))));
-        var archive = GuestArchive.Read(site.Step(A, DefinitionAction.Export).Data);
+        var archive = GuestArchive.Read(site.Step(A, new Export("vm")).Data);
         Assert.Equal(Disks[..2], RunDisks.Of(archive.Definition).Select(id => $"{id}"));
     }
 
     [Fact]
     public void A_rollback_needs_a_stopped_guest_and_blocks_starts_and_moves_until_it_ends()
     {
-        var backup = site.Step(A, DefinitionAction.Export).Data;
-        DefinitionReply Send(GuestHost host, DefinitionAction action) => site.Step(host, new(action, Uuid, Data: backup)).Guest!;
+        var backup = site.Step(A, new Export("vm")).Data!;
+        DefinitionReply Send(GuestHost host, DefinitionStep step) => site.Step(host, step).Guest!;
         site.Start(A);
         SetFirmware(A, "new");
-        Assert.All(site.World.Hosts, host => Assert.Throws<Refusal>(() => Send(host, DefinitionAction.BeginRollback)));
+        Assert.All(site.World.Hosts, host => Assert.Throws<Refusal>(() => Send(host, new BeginRollback(Uuid, backup))));
         site.Stop(A);
-        var (kept, run) = (Assert.Single(Send(B, DefinitionAction.BeginRollback).Kept!), site.Stored()!.Run);
-        Assert.Equal((kept, run), (Assert.Single(Send(B, DefinitionAction.BeginRollback).Kept!), site.Stored()!.Run));
+        var (kept, run) = (Assert.Single(Send(B, new BeginRollback(Uuid, backup)).Kept!), site.Stored()!.Run);
+        Assert.Equal((kept, run), (Assert.Single(Send(B, new BeginRollback(Uuid, backup)).Kept!), site.Stored()!.Run));
         Assert.Contains("--in-place", Assert.Throws<Refusal>(() => site.Boot(A, DefinedOn(A)!)).Message);
-        Assert.Contains("--in-place", Assert.Throws<Refusal>(() => Send(A, DefinitionAction.Leave)).Message);
-        Assert.StartsWith("2-", Send(B, DefinitionAction.EndRollback).Revision);
+        Assert.Contains("--in-place", Assert.Throws<Refusal>(() => Send(A, new Leave(Uuid))).Message);
+        Assert.StartsWith("2-", Send(B, new EndRollback(Uuid, backup)).Revision);
         site.Start(A);
         AssertFirmware(A, "old", "old");
     }
@@ -382,26 +382,26 @@ public sealed class GuestRuleTests : IDisposable
     [Fact]
     public void A_guest_is_not_unregistered_until_its_rollback_is_complete()
     {
-        var backup = site.Step(A, DefinitionAction.Export).Data;
-        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
-        Assert.Contains("vm --in-place", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.Unregister)).Message);
+        var backup = site.Step(A, new Export("vm")).Data!;
+        site.Step(A, new BeginRollback(Uuid, backup));
+        Assert.Contains("vm --in-place", Assert.Throws<Refusal>(() => site.Step(A, new Unregister("vm"))).Message);
         Assert.Throws<Refusal>(() => site.Boot(A, DefinedOn(A)!));
 
-        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
-        site.Step(A, new(DefinitionAction.EndRollback, Uuid, Data: backup));
+        site.Step(A, new BeginRollback(Uuid, backup));
+        site.Step(A, new EndRollback(Uuid, backup));
 
-        Assert.Empty(site.Step(A, DefinitionAction.Unregister).Guest!.Warnings!);
+        Assert.Empty(site.Step(A, new Unregister("vm")).Guest!.Warnings!);
     }
 
     [Fact]
     public void Without_its_backup_a_rollback_is_given_up_by_force_and_the_guest_keeps_its_firmware_state()
     {
-        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: site.Step(A, DefinitionAction.Export).Data));
+        site.Step(A, new BeginRollback(Uuid, site.Step(A, new Export("vm")).Data!));
 
         var removed = site.Unregister(B, force: true);
 
         Assert.Contains("is not complete", Assert.Single(removed.Warnings!));
-        site.Step(B, DefinitionAction.Register);
+        site.Step(B, new Register("vm"));
         site.Start(B);
         AssertFirmware(B, "old", "old");
     }
@@ -409,17 +409,17 @@ public sealed class GuestRuleTests : IDisposable
     [Fact]
     public void After_a_rollback_the_kept_firmware_state_returns_when_it_is_put_back_and_registered()
     {
-        var backup = site.Step(A, DefinitionAction.Export).Data;
+        var backup = site.Step(A, new Export("vm")).Data!;
         site.Start(A);
         SetFirmware(A, "new");
         site.Stop(A);
-        site.Step(A, new(DefinitionAction.BeginRollback, Uuid, Data: backup));
-        site.Step(A, new(DefinitionAction.EndRollback, Uuid, Data: backup));
-        site.Step(A, DefinitionAction.Define);
+        site.Step(A, new BeginRollback(Uuid, backup));
+        site.Step(A, new EndRollback(Uuid, backup));
+        site.Step(A, new Define("vm"));
         AssertFirmware(A, "old", "old");
 
         SetFirmware(A, "new");
-        site.Step(A, DefinitionAction.Register);
+        site.Step(A, new Register("vm"));
 
         Assert.Equal("new", StoredNvram());
     }
@@ -429,8 +429,8 @@ public sealed class GuestRuleTests : IDisposable
     {
         var xml = Xml("encrypted", Disks[0], "<os><nvram template='/usr/share/plain.fd'/></os>")
             .Replace($"{Disks[0]}'/>", $"{Disks[0]}'><encryption format='luks'/></source>");
-        site.Step(A, DefinitionAction.Register, $"{site.Render(A, DomainXml.Parse(xml)).Root}");
-        site.Step(B, DefinitionAction.Define);
+        site.Step(A, new Register("vm", $"{site.Render(A, DomainXml.Parse(xml)).Root}"));
+        site.Step(B, new Define("vm"));
         Assert.Single(DomainXml.Parse(site.Stored()!.Xml).Root.Descendants("encryption"));
         Assert.Single(DefinedOn(B)!.Root.Descendants("encryption"));
     }

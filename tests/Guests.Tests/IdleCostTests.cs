@@ -38,7 +38,7 @@ public sealed class IdleCostTests(ITestOutputHelper output) : IDisposable
     [Fact]
     public void A_settled_guest_is_published_again_after_a_change_of_its_file_its_record_or_its_disk()
     {
-        site.Step(site.World.Spm, DefinitionAction.Register, Local(GuestSite.Xml("first", GuestSite.Disks[1])));
+        site.Step(site.World.Spm, new Register("vm", Local(GuestSite.Xml("first", GuestSite.Disks[1]))));
         site.Wait(65);
         var original = File.ReadAllText(Published);
 
@@ -47,7 +47,7 @@ public sealed class IdleCostTests(ITestOutputHelper output) : IDisposable
         site.Wait(31);
         Assert.Equal(original, File.ReadAllText(Published));
 
-        site.Step(site.World.Spm, DefinitionAction.Register, Local(GuestSite.Xml("second", GuestSite.Disks[1])));
+        site.Step(site.World.Spm, new Register("vm", Local(GuestSite.Xml("second", GuestSite.Disks[1]))));
         site.Wait(31);
         Assert.Contains("second", File.ReadAllText(Published));
 
@@ -60,16 +60,16 @@ public sealed class IdleCostTests(ITestOutputHelper output) : IDisposable
     public void H34_the_record_of_a_guest_without_a_host_names_the_hosts_that_have_defined_it()
     {
         var archive = new GuestArchive(DomainXml.Parse(GuestSite.Xml("", GuestSite.Disks[1])), FirmwareState.Empty);
-        site.Step(site.World.Spm, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
+        site.Step(site.World.Spm, new Restore("vm", archive.Format()));
         site.Wait(35);
         Assert.Null(site.Stored()!.DefinedOn);
 
-        site.Step(site.World.Spm, DefinitionAction.Define);
+        site.Step(site.World.Spm, new Define("vm"));
         Assert.Equal([site.World.Spm.Name], site.Stored()!.DefinedOn);
         Host.Libvirt.Define(DomainXml.Parse(File.ReadAllText(Published)));
         site.Wait(6);
 
-        var read = site.World.Await(site.World.Spm.CallAsync(node => node.GuestControl!.StepAsync("vm", new(RecordAction.Read))));
+        var read = site.World.Await(site.World.Spm.CallAsync(node => node.Definitions!.StepAsync("vm", new RecordStep.Read())));
         Assert.Equal([site.World.Spm.Name, Host.Name], read.Record.DefinedOn);
     }
 
@@ -77,7 +77,7 @@ public sealed class IdleCostTests(ITestOutputHelper output) : IDisposable
     public void A_loop_runs_after_a_change_of_the_attachments_and_not_in_between()
     {
         var steps = 0;
-        site.Step(site.World.Spm, DefinitionAction.Register, Local(GuestSite.Xml("", GuestSite.Disks[1])));
+        site.Step(site.World.Spm, new Register("vm", Local(GuestSite.Xml("", GuestSite.Disks[1]))));
         Host.Process.Post(() => _ = Host.Attachments!.OnChangeAsync("test", () => TimeSpan.FromHours(1), CountAsync, default));
         site.Wait(20);
         Assert.Equal(1, steps);
@@ -113,7 +113,7 @@ public sealed class IdleCostTests(ITestOutputHelper output) : IDisposable
         Ask(new CreateVolumeRequest(disk, Image: disk, 1 << 20, "raw", $"disk{number}"));
         var xml = GuestSite.Xml("", disk, os: "<os/>").Replace(">vm<", $">vm{number}<")
             .Replace(GuestSite.Uuid, $"{new Guid(number + 1, 0x777, 0x4000, new byte[8])}");
-        site.Step(site.World.Spm, new(DefinitionAction.Register, $"vm{number}", Local(xml)));
+        site.Step(site.World.Spm, new Register($"vm{number}", Local(xml)));
     }
 
     string Local(string xml) => $"{site.Render(site.World.Spm, DomainXml.Parse(xml)).Root}";

@@ -40,14 +40,14 @@ public sealed class LibvirtNeighbourTests
     {
         using var site = new LibvirtSite();
         var original = site.Defined;
-        site.Site.Step(site.Host, DefinitionAction.Register);
+        site.Site.Step(site.Host, new Register("vm"));
         Assert.Empty(Warnings());
 
         site.Libvirt.Define(PortableXml.Edit(original, copy => copy.Root.SetElementValue("memory", 2048)));
 
         Assert.Contains("spm guest register vm --file FILE", Assert.Single(Warnings()).Text);
-        Assert.Contains("--file FILE", Assert.Throws<Refusal>(() => site.Site.Step(site.Host, DefinitionAction.Register)).Message);
-        site.Site.Step(site.Host, DefinitionAction.Register, $"{site.Defined.Root}");
+        Assert.Contains("--file FILE", Assert.Throws<Refusal>(() => site.Site.Step(site.Host, new Register("vm"))).Message);
+        site.Site.Step(site.Host, new Register("vm", $"{site.Defined.Root}"));
         Assert.Empty(Warnings());
 
         List<WarningReply> Warnings()

@@ -27,7 +27,7 @@ public sealed class OperatorStartTests : IDisposable
     [Fact]
     public void H24_an_operator_gives_libvirt_no_newer_definition()
     {
-        model.Site.Step(model.Other, DefinitionAction.Register, GuestSite.Xml("newer", GuestSite.Disks[0]));
+        model.Site.Step(model.Other, new Register("vm", GuestSite.Xml("newer", GuestSite.Disks[0])));
 
         AssertDenied(model.Home, "lacks the guest's present definition");
         Assert.DoesNotContain("newer", $"{GuestSite.DefinedOn(model.Home)!.Root}");

@@ -20,13 +20,13 @@ public sealed class PendingEditTests : IDisposable
     {
         var (host, xml) = (site.World.Source, Xml("", Disks[0]));
         host.Libvirt.Define(site.Render(host, DomainXml.Parse(xml)));
-        site.Step(host, DefinitionAction.Register);
+        site.Step(host, new Register("vm"));
         site.Start(host);
         host.Libvirt.Define(PortableXml.Edit(DefinedOn(host)!, copy => copy.Disks[0].Element.Add(new XElement("readonly"))));
 
-        site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vda"]));
+        site.Step(host, new SetDisk("vm", ["vda"]));
 
-        Assert.False(Assert.Single(GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data).Definition.Disks).ReadOnly);
+        Assert.False(Assert.Single(GuestArchive.Read(site.Step(host, new Export("vm")).Data).Definition.Disks).ReadOnly);
         site.Stop(host);
         Assert.Contains("no writable disk", Assert.Throws<Refusal>(() => site.Start(host)).Message);
         site.Unregister(host);
@@ -45,7 +45,7 @@ public sealed class PendingEditTests : IDisposable
         var edited = PortableXml.Edit(DomainXml.Parse(Xml("", Disks[0], next)), copy => copy.Root.Descendants("tpm").Remove());
         host.Libvirt.Define(site.Render(host, edited));
 
-        var archive = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data);
+        var archive = GuestArchive.Read(site.Step(host, new Export("vm")).Data);
 
         Assert.Equal(["keys", "keys"], archive.Firmware.Files.Values.Select(System.Text.Encoding.UTF8.GetString));
         Assert.Equal("small", FirmwareOrigin.Of(archive.Definition, FirmwareState.Nvram).Template);
@@ -64,7 +64,7 @@ public sealed class PendingEditTests : IDisposable
         host.Libvirt.Run(PortableXml.Edit(running, copy => copy.Disks[1].Element.Element("driver")!.SetAttributeValue("iothread", 1)));
         host.Libvirt.Define(site.Render(host, defined));
 
-        var archived = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data).Definition;
+        var archived = GuestArchive.Read(site.Step(host, new Export("vm")).Data).Definition;
 
         Assert.Null(Assert.Single(archived.Disks, one => one.Target == "sda").Driver("iothread"));
         Assert.Equal("virtio-scsi", Assert.Single(archived.Root.Descendants("controller")).Attribute("model")?.Value);
@@ -78,7 +78,7 @@ public sealed class PendingEditTests : IDisposable
         host.Libvirt.Run(site.Render(host, DomainXml.Parse(running)));
         host.Libvirt.Define(site.Render(host, DomainXml.Parse(Xml("", Disks[0], "<os><type machine='q35'/></os>"))));
 
-        var reply = site.Step(host, DefinitionAction.Export);
+        var reply = site.Step(host, new Export("vm"));
 
         var archived = GuestArchive.Read(reply.Data).Definition;
         Assert.Equal("pc", archived.Root.Element("os")!.Element("type")!.Attribute("machine")!.Value);
@@ -94,7 +94,7 @@ public sealed class PendingEditTests : IDisposable
         host.Libvirt.Run(site.Render(host, DomainXml.Parse(running)));
         host.Libvirt.Define(site.Render(host, DomainXml.Parse(Xml("", Disks[0], "<os/><cpu mode='host-model'/>"))));
 
-        var archived = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data).Definition.Root;
+        var archived = GuestArchive.Read(site.Step(host, new Export("vm")).Data).Definition.Root;
 
         Assert.NotNull(archived.Element("os")!.Attribute("firmware"));
         Assert.Equal(("host-model", false), (archived.Element("cpu")!.Attribute("mode")!.Value, archived.Element("cpu")!.HasElements));
@@ -105,10 +105,10 @@ public sealed class PendingEditTests : IDisposable
     {
         var host = site.World.Source;
         host.Libvirt.Define(site.Render(host, DomainXml.Parse(Xml("", Disks[0]))));
-        site.Step(host, DefinitionAction.Register);
+        site.Step(host, new Register("vm"));
         var disk = XElement.Parse(DiskXml("vdb", Disks[1]));
         host.Libvirt.Define(site.Render(host, PortableXml.Edit(DefinedOn(host)!, copy => copy.Root.Element("devices")!.Add(disk))));
-        site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vdb"]));
+        site.Step(host, new SetDisk("vm", ["vdb"]));
         host.Libvirt.Define(PortableXml.Edit(DefinedOn(host)!, copy => copy.Disks[1].Element.Remove()));
 
         site.Start(host);

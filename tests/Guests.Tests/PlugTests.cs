@@ -252,10 +252,10 @@ public sealed class PlugTests : IDisposable
     public void A_registered_guest_saves_a_new_disk_in_its_record()
     {
         var id = site.Ask(new GetVolumeRequest(site.CreateDisk("logs"))).DiskId;
-        site.Site.Step(site.Host, DefinitionAction.Register);
+        site.Site.Step(site.Host, new Register("vm"));
 
         site.Attach("logs");
 
-        Assert.Equal([GuestWorld.Disk, id], site.Site.Step(site.Host, DefinitionAction.Find).Guest!.Disks);
+        Assert.Equal([GuestWorld.Disk, id], site.Site.Step(site.Host, new Find("vm")).Guest!.Disks);
     }
 }

@@ -77,7 +77,7 @@ public sealed class ReadOnlySourceTests
         }));
         var xml = GuestSite.Xml("", lower).Replace("<source ", $"<readonly/><source disk='{lower}' ", StringComparison.Ordinal);
 
-        Assert.Equal(top, Assert.Single(site.Step(site.World.Spm, DefinitionAction.Sources, xml).Disks!).Volume);
+        Assert.Equal(top, Assert.Single(site.Step(site.World.Spm, new Sources("vm", xml)).Disks!).Volume);
     }
 
     static ImageReference Portable(string alias) =>

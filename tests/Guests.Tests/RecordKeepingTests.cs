@@ -15,7 +15,7 @@ public sealed class RecordKeepingTests : IDisposable
     public RecordKeepingTests()
     {
         ScriptedLibvirt.Write(FilesOf(Home)[1], "old keys");
-        Step(new(RecordAction.PutSnapshot, "good", new Dictionary<string, DateTimeOffset> { [Disks[0]] = DateTimeOffset.UnixEpoch }));
+        Step(new RecordStep.PutSnapshot("good", new Dictionary<string, DateTimeOffset> { [Disks[0]] = DateTimeOffset.UnixEpoch }));
         ScriptedLibvirt.Write(FilesOf(Home)[1], "new keys");
     }
 
@@ -42,10 +42,10 @@ public sealed class RecordKeepingTests : IDisposable
     [Fact]
     public void The_entry_of_a_snapshot_that_was_taken_again_is_not_dropped_for_its_predecessor()
     {
-        Step(new(RecordAction.DropSnapshot, "good", new Dictionary<string, DateTimeOffset> { [Disks[0]] = DateTimeOffset.MinValue }));
+        Step(new RecordStep.DropSnapshot("good", new Dictionary<string, DateTimeOffset> { [Disks[0]] = DateTimeOffset.MinValue }));
         Assert.Equal(["good"], Snapshots);
 
-        Step(new(RecordAction.DropSnapshot, "good", Site.Stored()!.Snapshots![0].Entry.Disks));
+        Step(new RecordStep.DropSnapshot("good", Site.Stored()!.Snapshots![0].Entry.Disks));
         Assert.Empty(Snapshots);
     }
 
@@ -70,12 +70,12 @@ public sealed class RecordKeepingTests : IDisposable
                     throw Refusal.Unavailable("libvirt hangs.");
                 }
             };
-            Assert.Throws<Refusal>(() => Site.Step(Home, new(DefinitionAction.Register, "shop")));
+            Assert.Throws<Refusal>(() => Site.Step(Home, new Register("shop")));
             Assert.Null(Site.Stored());
             Home.Libvirt.BeforeRead = _ => { };
         }
 
-        Site.Step(Home, new(DefinitionAction.Register, "shop"));
+        Site.Step(Home, new Register("shop"));
 
         Assert.Equal(["good"], Snapshots);
     }
@@ -88,7 +88,7 @@ public sealed class RecordKeepingTests : IDisposable
         AddExternalSnapshot();
         if (isRevised)
         {
-            Site.Step(model.Other, DefinitionAction.Register, Xml("revised", Disks[0]));
+            Site.Step(model.Other, new Register("vm", Xml("revised", Disks[0])));
         }
         var advice = Assert.Throws<Refusal>(() => model.Start(model.Other)).Message;
         Assert.Contains("'spm guest start vm' and then 'virsh blockcommit vm /backup/vm.overlay ", advice);
@@ -114,7 +114,7 @@ public sealed class RecordKeepingTests : IDisposable
     public void H32_an_external_snapshot_on_a_disk_that_the_guest_has_lost_is_left_behind_as_advised()
     {
         AddExternalSnapshot();
-        Site.Step(model.Other, DefinitionAction.Register, Xml("", Disks[1]));
+        Site.Step(model.Other, new Register("vm", Xml("", Disks[1])));
         Assert.Contains($"'virsh detach-disk {Uuid} vda --config'", Assert.Throws<Refusal>(() => model.Start(Home)).Message);
 
         Home.Libvirt.Define(PortableXml.Edit(DefinedOn(Home)!, copy => copy.Disks[0].Element.Remove()));
@@ -133,7 +133,7 @@ public sealed class RecordKeepingTests : IDisposable
         Assert.Contains("'spm guest import vm'", Assert.Throws<Refusal>(() => model.Start(model.Other)).Message);
 
         Home.Libvirt.Define(Site.Render(Home, With(DiskXml("vdb", Disks[1]))));
-        Site.Step(Home, DefinitionAction.Register);
+        Site.Step(Home, new Register("vm"));
         model.Start(model.Other);
 
         Assert.Equal(["host1"], model.RunsOn);
@@ -146,7 +146,7 @@ public sealed class RecordKeepingTests : IDisposable
         var (first, second) = (site.World.Spm, site.World.Source);
         ScriptedLibvirt.Write(FilesOf(second)[1], "keys");
         first.Libvirt.Define(site.Render(first, DomainXml.Parse(Xml("", Disks[0]))));
-        Assert.Contains("'spm guest start vm --on HOST'", Assert.Single(site.Step(first, DefinitionAction.Register).Guest!.Warnings!));
+        Assert.Contains("'spm guest start vm --on HOST'", Assert.Single(site.Step(first, new Register("vm")).Guest!.Warnings!));
 
         site.Start(second);
 
@@ -166,8 +166,8 @@ public sealed class RecordKeepingTests : IDisposable
         model.Pass(200);
         Assert.NotNull(DefinedOn(Home));
 
-        Step(new(RecordAction.Block, "spm guest delete vm"));
-        Step(new(RecordAction.Undefine));
+        Step(new RecordStep.Block("spm guest delete vm"));
+        Step(new RecordStep.Undefine());
 
         Assert.Null(DefinedOn(Home));
         Assert.False(File.Exists(file));
@@ -177,15 +177,15 @@ public sealed class RecordKeepingTests : IDisposable
     public void The_check_before_a_deletion_finds_saved_memory_and_removes_nothing()
     {
         model.Stop(Home);
-        Step(new(RecordAction.CheckUndefine));
+        Step(new RecordStep.CheckUndefine());
         Assert.NotNull(DefinedOn(Home));
 
         ScriptedLibvirt.Write(LibvirtFiles.SaveFile(Home.Folder.Root, "vm"), $"{DefinedOn(Home)!.Root}");
 
-        Assert.Contains("is saved", Assert.Throws<Refusal>(() => Step(new(RecordAction.CheckUndefine))).Message);
+        Assert.Contains("is saved", Assert.Throws<Refusal>(() => Step(new RecordStep.CheckUndefine())).Message);
     }
 
-    void Step(RecordStep step) => model.World.Await(Home.CallAsync(node => node.GuestControl!.StepAsync("vm", step)));
+    void Step(RecordStep step) => model.World.Await(Home.CallAsync(node => node.Definitions!.StepAsync("vm", step)));
 
     /// <summary>As <c>virsh snapshot-create-as --disk-only</c>, and then a stop.</summary>
     void AddExternalSnapshot()

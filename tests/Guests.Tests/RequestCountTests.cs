@@ -116,9 +116,9 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         for (var number = 1; number <= guestCount; number++)
         {
             Register(site, number);
-            site.Step(host, new(DefinitionAction.Define, $"vm{number}"));
+            site.Step(host, new Define($"vm{number}"));
             var domain = host.Libvirt.Defined.Single(one => one.Name == $"vm{number}");
-            site.Step(host, new(site.Hook(host, "prepare", $"{domain.Root}").Next!.Value, domain.Name, $"{domain.Root}"));
+            site.Step(host, GuestSite.After(site.Hook(host, "prepare", $"{domain.Root}"), domain.Name, $"{domain.Root}"));
             host.Libvirt.Run(domain);
         }
         world.Scheduler.Run(world.Scheduler.Now + TimeSpan.FromMinutes(5), () => false);
@@ -143,8 +143,8 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         Count("an idle minute with a marked guest that runs", () => site.Wait(PeriodSeconds));
         Count("a backup's questions", () =>
         {
-            Assert.Equal(guestCount, site.Step(other, DefinitionAction.Users).Users!.Count);
-            Assert.NotNull(site.Step(other, DefinitionAction.Export).Data);
+            Assert.Equal(guestCount, site.Step(other, new Users("vm")).Users!.Count);
+            Assert.NotNull(site.Step(other, new Export("vm")).Data);
         });
         Count("a verdict that needs the volumes", () => world.Await(spm.CallAsync(async node =>
         {
@@ -167,8 +167,8 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         });
         Count("a guest's description", () => world.Await(other.CallAsync(async node =>
         {
-            var guest = (await node.GuestControl!.StepAsync("vm1", new(RecordAction.Read))).Record;
-            await node.GuestControl.LoadAsync("vm1");
+            var guest = (await node.Definitions!.StepAsync("vm1", new RecordStep.Read())).Record;
+            await node.GuestControl!.LoadAsync("vm1");
             await node.AskAsync(ListVolumesRequest.WithoutSizes);
             return await node.AskAsync(new ListSnapshotsRequest(Assert.Single(guest.Drives).Disk));
         })));
@@ -206,7 +206,7 @@ public sealed class RequestCountTests(ITestOutputHelper output)
             xml = xml.Replace(">vm<", $">vm{number}<").Replace(GuestSite.Uuid, $"{new Guid(number, 0x777, 0x4000, new byte[8])}");
         }
         var local = site.Render(site.World.Source, DomainXml.Parse(xml));
-        site.Step(site.World.Source, new(DefinitionAction.Register, local.Name, $"{local.Root}") { Restart = true });
+        site.Step(site.World.Source, new Register(local.Name, $"{local.Root}", Restart: true));
     }
 
     static IReadOnlyList<DefinitionReply> List(GuestSite site, GuestHost host) =>

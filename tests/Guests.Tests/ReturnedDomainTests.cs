@@ -13,7 +13,7 @@ public sealed class ReturnedDomainTests : IDisposable
     {
         A.Libvirt.Define(site.Render(A, DomainXml.Parse(Xml("first", Disks[0]))));
         Array.ForEach(FilesOf(A), file => ScriptedLibvirt.Write(file, "old"));
-        site.Step(A, DefinitionAction.Register);
+        site.Step(A, new Register("vm"));
     }
 
     GuestHost A => site.World.Source;
@@ -60,7 +60,7 @@ public sealed class ReturnedDomainTests : IDisposable
         new Runs.DoubleMarks(A.Folder.Location).Add(Guid.Parse(Disks[1]));
 
         var twin = new DiskSourceReply("vda", $"<disk><source image='{GuestWorld.Disk}' alias='db'/></disk>", "");
-        A.OtherDomain = step => new(Disks: (query = step).Action == DefinitionAction.Sources ? [twin] : null);
+        A.OtherDomain = step => new(Disks: (query = step) is Sources ? [twin] : null);
         Assert.Contains("is in several domains", Assert.Throws<Refusal>(() => site.Hook(A, "prepare", xml)).Message);
         Assert.Single(site.Step(B, query!).Disks!);
         A.OtherDomain = _ => throw Refusal.Unavailable("no answer.");
@@ -109,25 +109,23 @@ public sealed class ReturnedDomainTests : IDisposable
 
         site.Stop(A);
 
-        Assert.Contains("registered in several domains", Assert.Throws<Refusal>(() => site.Step(A, DefinitionAction.End)).Message);
+        Assert.Contains("registered in several domains", Assert.Throws<Refusal>(() => site.Step(A, new End("vm"))).Message);
     }
 
-    [Theory]
-    [InlineData(nameof(DefinitionAction.Register))]
-    [InlineData(nameof(DefinitionAction.Unregister))]
-    [InlineData(nameof(DefinitionAction.SetDisk))]
-    public void A_change_that_names_no_domain_reaches_neither_record(string action)
+    [Fact]
+    public void A_change_that_names_no_domain_reaches_neither_record()
     {
         var stored = site.Stored()!.Sequence;
         A.OtherDomain = Returned;
 
-        Assert.Contains("--domain DOMAIN", Assert.Throws<Refusal>(() => site.Step(A, Enum.Parse<DefinitionAction>(action))).Message);
+        DefinitionStep[] steps = [new Register("vm"), new Unregister("vm"), new SetDisk("vm", ["vda"])];
+        Assert.All(steps, step => Assert.Contains("--domain DOMAIN", Assert.Throws<Refusal>(() => site.Step(A, step)).Message));
 
         Assert.Equal(stored, site.Stored()!.Sequence);
     }
 
-    DefinitionReply UnregisterHere(GuestHost host) => site.Step(host, new(DefinitionAction.Unregister, "vm", Direct: true)).Guest!;
+    DefinitionReply UnregisterHere(GuestHost host) => site.Step(host, new Unregister("vm") { Direct = true }).Guest!;
 
     static DefinitionStepReply Returned(DefinitionStep step) =>
-        new(step.Action == DefinitionAction.Find ? new("vm", Guid.Parse(Uuid), "", DefinitionReply.Stopped, null, null, []) : null);
+        new(step is Find ? new("vm", Guid.Parse(Uuid), "", DefinitionReply.Stopped, null, null, []) : null);
 }

@@ -37,7 +37,7 @@ public sealed class SharedSourcesTests
     }
 
     static DefinitionStepReply ForAll(DefinitionStep step) =>
-        new() { Sources = [.. step.Definitions!.Select((xml, index) => new GuestSourcesReply(index, [new("vdb", xml, "")]))] };
+        new() { Sources = [.. ((Sources)step).Definitions!.Select((xml, index) => new GuestSourcesReply(index, [new("vdb", xml, "")]))] };
 
     static async Task<string?> FindAsync(OtherDomains round, string guest)
     {

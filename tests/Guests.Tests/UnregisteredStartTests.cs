@@ -54,7 +54,7 @@ public sealed class UnregisteredStartTests : IDisposable
     public void H11_a_registration_on_the_other_host_gives_it_no_new_TPM_either()
     {
         Second.Libvirt.Define(site.Render(Second, DomainXml.Parse(Xml("", Disks[0]))));
-        site.Step(Second, DefinitionAction.Register);
+        site.Step(Second, new Register("vm"));
 
         Assert.Contains("Run 'spm guest start vm' there", Assert.Throws<Refusal>(() => site.Start(Second)).Message);
         site.Start(First);

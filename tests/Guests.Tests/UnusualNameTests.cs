@@ -26,11 +26,11 @@ public sealed class UnusualNameTests : IDisposable
         Host.Libvirt.Define(site.Render(Host, domain));
         Host.Libvirt.Release = ended => Host.CallAsync(node => node.Libvirt!.HookAsync(new("release", $"{ended.Root}")));
         ScriptedLibvirt.Write($"{Host.Folder.Root}/run/libvirt/qemu/driver.pid", "1");
-        site.Step(Host, new(DefinitionAction.Register, name));
+        site.Step(Host, new Register(name));
         Assert.False(Host.Folder.HasProcess(name));
 
         var defined = DefinedOn(Host)!;
-        site.Step(Host, new(site.Hook(Host, "prepare", $"{defined.Root}").Next!.Value, Uuid, $"{defined.Root}"));
+        site.Step(Host, After(site.Hook(Host, "prepare", $"{defined.Root}"), Uuid, $"{defined.Root}"));
         Host.Libvirt.Run(defined);
         Assert.True(Host.Folder.HasProcess(name));
         site.World.Await(Host.CallAsync(node => node.GuestControl!.StopAsync(name, new(Force: true))));

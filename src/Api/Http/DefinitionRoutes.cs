@@ -9,6 +9,8 @@ interface IGuestDefinitions
     Task<IReadOnlyList<DefinitionReply>> ListAsync();
 
     Task<DefinitionStepReply> StepAsync(DefinitionStep step);
+
+    Task<RecordStepReply> StepAsync(string guest, RecordStep step);
 }
 
 /// <summary><c>/v1/definitions</c>. H9: each route here but the list requires an admin.</summary>
@@ -26,7 +28,7 @@ static class DefinitionRoutes
         async Task<DefinitionStepReply> RunAsync(DefinitionStep step, HttpRequest http)
         {
             var definitions = Definitions();
-            if (step is { Action: DefinitionAction.Unregister, Force: false } && wholeGuests is not null)
+            if (step is DefinitionStep.Unregister { Force: false } && wholeGuests is not null)
             {
                 await wholeGuests.DropLostSnapshotsAsync(DiskRoutes.Who(http), step.Guest ?? "");
             }
@@ -43,29 +45,25 @@ static class DefinitionRoutes
             (DefinitionStep step, HttpRequest http) => StepAsync(node, RunAsync, step, http));
     }
 
-    /// <summary>Only a step that registers or removes a guest is an event. The others are parts of another operation.</summary>
     static async Task<DefinitionStepReply> StepAsync(
         INodeService node, Func<DefinitionStep, HttpRequest, Task<DefinitionStepReply>> run, DefinitionStep step, HttpRequest http)
     {
-        if (step.Action is DefinitionAction.Find or DefinitionAction.CheckVacancy or DefinitionAction.Sources
-            or DefinitionAction.Use or DefinitionAction.Users or DefinitionAction.Records or DefinitionAction.RanLast
-            or DefinitionAction.CheckStart or DefinitionAction.Holders or DefinitionAction.Renewing)
+        if (step.OnlyReads)
         {
             // These steps only read, although their route is a PUT.
             Audit.Suppress(http.HttpContext);
         }
         var reply = await run(step, http);
-        if (step.Action is DefinitionAction.Restore or DefinitionAction.Register or DefinitionAction.Unregister
-            or DefinitionAction.Receive or DefinitionAction.Drop or DefinitionAction.BeginRollback or DefinitionAction.EndRollback)
+        if (step.IsEvent)
         {
             var guest = $"'{reply.Guest?.Name ?? step.Guest}'";
-            var what = step.Action switch
+            var what = step switch
             {
-                DefinitionAction.Receive => $"move the definition of guest {guest} into this domain",
-                DefinitionAction.Drop => $"move the definition of guest {guest} out of this domain",
-                DefinitionAction.BeginRollback => $"begin to return guest {guest} to an earlier state",
-                DefinitionAction.EndRollback => $"return guest {guest} to an earlier state",
-                _ => $"guest {step.Action.ToString().ToLowerInvariant()} {guest}",
+                DefinitionStep.Receive => $"move the definition of guest {guest} into this domain",
+                DefinitionStep.Drop => $"move the definition of guest {guest} out of this domain",
+                DefinitionStep.BeginRollback => $"begin to return guest {guest} to an earlier state",
+                DefinitionStep.EndRollback => $"return guest {guest} to an earlier state",
+                _ => $"guest {step.GetType().Name.ToLowerInvariant()} {guest}",
             };
             Audit.Describe(http.HttpContext, what);
             Operators.Note(node.History, http, what);

@@ -24,8 +24,6 @@ interface IGuestCommands : IGuestPeer
 
     Task<DefinitionReply> SetAsync(string guest, GuestSettingsRequest request);
 
-    Task<RecordStepReply> StepAsync(string guest, RecordStep step);
-
     /// <summary>Whether the guest seems to be registered. No other domain is asked, so one that hangs causes no delay.</summary>
     Task<bool> IsKnownAsync(string guest);
 
@@ -64,11 +62,11 @@ static class GuestControlRoutes
         });
         app.MapPost($"{Guest}/steps", Role.Admin, "guest {action} '{guest}'", (string guest, RecordStep step, HttpRequest http) =>
         {
-            if (step.Action is RecordAction.Read or RecordAction.Check or RecordAction.CheckUndefine or RecordAction.SaveEdits)
+            if (!step.IsAudited)
             {
                 Audit.Suppress(http.HttpContext);
             }
-            return Control().StepAsync(guest, step);
+            return (node.Definitions ?? throw DefinitionRoutes.NoGuests).StepAsync(guest, step);
         });
         app.MapPost($"{Guest}/stop", Role.Operator, "guest stop '{guest}'", (string guest, StopGuestRequest? request, HttpRequest http) =>
             ApiServer.Audited(node, http, Control().StopAsync(guest, request ?? new())));

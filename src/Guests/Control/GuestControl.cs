@@ -7,17 +7,11 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Serves the commands that control a guest, or passes them to the domain that has the guest's record.</summary>
 sealed class GuestControl(
     DefinitionStore store, GuestLocator locator, GuestDoubles doubles, ManualStart start, GuestShutdown shutdown, GuestSettings settings,
-    RecordSteps records, GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
+    GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
         ServeAsync(guest, own => start.RunAsync(own, request),
             node => (request.NeedsAdmission ? node.For(new Caller(Role.Operator, "an operator")) : node).StartGuestAsync(guest, request));
-
-    public async Task<RecordStepReply> StepAsync(string guest, RecordStep step)
-    {
-        await (step.Action == RecordAction.Read ? Task.CompletedTask : doubles.RequireOneRecordAsync(guest.Trim()));
-        return await ServeAsync(guest, own => records.StepAsync(own, step), node => node.RecordStepAsync(guest, step));
-    }
 
     public async Task<bool> IsKnownAsync(string guest) => folder.Published.Contains(guest) || await store.FindAsync(guest) is not null
         || Guid.TryParse(guest, out var uuid) && LibvirtFiles.In(folder.Location, "*.xml").Exists(published => published.Uuid == uuid);

@@ -9,50 +9,49 @@ namespace OvirtSpm.Guests.Control;
 
 /// <summary>Carries out the steps that clones, snapshots, reverts and deletions need of a guest's record.</summary>
 sealed class RecordSteps(
-    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, RecordRestoration restoration, LocalRemoval removal,
-    LocalTidying tidying, GuestFolder folder)
+    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, LocalRemoval removal, LocalTidying tidying,
+    GuestFolder folder)
 {
-    public async Task<RecordStepReply> StepAsync(RegisteredGuest guest, RecordStep step)
+    public async Task<RecordStepReply> DropSnapshotAsync(RecordStep.DropSnapshot step, RegisteredGuest guest, GuestNotes notes) =>
+        await DescribeAsync(await store.ChangeAsync(guest, now => WithoutSnapshot(Readable(now), step.Name, step.Disks)), notes);
+
+    public async Task<RecordStepReply> ReadArchiveAsync(RecordStep.ReadArchive step, RegisteredGuest guest, GuestNotes notes)
     {
-        var notes = new GuestNotes();
-        var name = step.Name ?? "";
-        byte[]? archive = null;
-        switch (step.Action)
-        {
-            case RecordAction.PutSnapshot:
-                guest = await PutSnapshotAsync(guest, new(name, host.Clock.GetUtcNow(), step.Disks), notes);
-                break;
-            case RecordAction.DropSnapshot:
-                guest = await store.ChangeAsync(guest, now => WithoutSnapshot(Readable(now), name, step.Disks));
-                break;
-            case RecordAction.ReadArchive:
-                var record = Readable(guest);
-                archive = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == name)?.Unpack()
-                    ?? new GuestArchive(DomainXml.Parse(record.Xml), FirmwareState.Of(record)) { Settings = ArchivedSettings.Of(record) }
-                        .Format();
-                break;
-            case RecordAction.Block:
-                guest = await restoration.BlockAsync(guest, name, notes);
-                break;
-            case RecordAction.Unblock:
-                guest = await store.ChangeAsync(guest, now => now.Record?.Unfinished != name ? null
-                    : now.Record with { IsMoving = false, IsRollingBack = false, Unfinished = null });
-                break;
-            case RecordAction.Undefine:
-                await removal.UndefineAsync(RequireBlocked(guest), notes);
-                break;
-            case RecordAction.CheckUndefine:
-                await removal.CheckAsync(guest);
-                break;
-            case RecordAction.SaveEdits:
-                await tidying.TrySaveEditsAsync(guest);
-                guest = await store.ReadAsync(guest.Volume);
-                break;
-            case RecordAction.Delete:
-                await store.DeleteAsync(RequireBlocked(guest));
-                break;
-        }
-        return new(await DescribeAsync(guest, notes), archive);
+        var record = Readable(guest);
+        var archive = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == step.Name)?.Unpack()
+            ?? new GuestArchive(DomainXml.Parse(record.Xml), FirmwareState.Of(record)) { Settings = ArchivedSettings.Of(record) }.Format();
+        return await DescribeAsync(guest, notes) with { Archive = archive };
+    }
+
+    public async Task<RecordStepReply> UnblockAsync(RecordStep.Unblock step, RegisteredGuest guest, GuestNotes notes)
+    {
+        guest = await store.ChangeAsync(guest, now => now.Record?.Unfinished != step.Name ? null
+            : now.Record with { IsMoving = false, IsRollingBack = false, Unfinished = null });
+        return await DescribeAsync(guest, notes);
+    }
+
+    public async Task<RecordStepReply> CheckUndefineAsync(RegisteredGuest guest, GuestNotes notes)
+    {
+        await removal.CheckAsync(guest);
+        return await DescribeAsync(guest, notes);
+    }
+
+    public async Task<RecordStepReply> UndefineAsync(RegisteredGuest guest, GuestNotes notes)
+    {
+        await removal.UndefineAsync(RequireBlocked(guest), notes);
+        return await DescribeAsync(guest, notes);
+    }
+
+    public async Task<RecordStepReply> SaveEditsAsync(RegisteredGuest guest, GuestNotes notes)
+    {
+        await tidying.TrySaveEditsAsync(guest);
+        return await DescribeAsync(await store.ReadAsync(guest.Volume), notes);
+    }
+
+    public async Task<RecordStepReply> DeleteAsync(RegisteredGuest guest, GuestNotes notes)
+    {
+        await store.DeleteAsync(RequireBlocked(guest));
+        return await DescribeAsync(guest, notes);
     }
 
     /// <summary>A record that is blocked still has its snapshots.</summary>
@@ -67,7 +66,6 @@ sealed class RecordSteps(
     static GuestRecord WithSnapshots(GuestRecord record, List<StoredSnapshot> snapshots) =>
         record with { Snapshots = snapshots is [] ? null : snapshots };
 
-    /// <param name="disks">The entry stays if it has others, because the snapshot was then taken again. Null drops any.</param>
     static GuestRecord? WithoutSnapshot(GuestRecord record, string name, IReadOnlyDictionary<string, DateTimeOffset>? disks)
     {
         var present = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == name)?.Entry.Disks;
@@ -78,12 +76,13 @@ sealed class RecordSteps(
         return WithSnapshots(record, Others(record, name));
     }
 
-    async Task<RegisteredGuest> PutSnapshotAsync(RegisteredGuest guest, SnapshotEntry entry, GuestNotes notes)
+    public async Task<RecordStepReply> PutSnapshotAsync(RecordStep.PutSnapshot step, RegisteredGuest guest, GuestNotes notes)
     {
+        var entry = new SnapshotEntry(step.Name, host.Clock.GetUtcNow(), step.Disks);
         var exported = await export.ExportAsync(guest);
         notes.Warnings.AddRange(exported.Warnings ?? []);
         var snapshot = StoredSnapshot.Of(entry, exported.Data!);
-        return await store.ChangeAsync(guest, now =>
+        guest = await store.ChangeAsync(guest, now =>
         {
             List<StoredSnapshot> all = [.. Others(now.Valid, entry.Name), snapshot];
             if (all.Sum(one => (long)one.Archive.Length) > StoredSnapshot.TotalBytes)
@@ -93,14 +92,15 @@ sealed class RecordSteps(
             }
             return WithSnapshots(now.Valid, all);
         });
+        return await DescribeAsync(guest, notes);
     }
 
-    async Task<GuestRecordReply> DescribeAsync(RegisteredGuest guest, GuestNotes notes)
+    public async Task<RecordStepReply> DescribeAsync(RegisteredGuest guest, GuestNotes notes)
     {
         var described = notes.AddTo(await inventory.DescribeAsync(guest));
         if (guest.Record is not { } record)
         {
-            return new(described, [], [], IsDefinedHere: false);
+            return new(new(described, [], [], IsDefinedHere: false));
         }
         var drives = DomainXml.Parse(record.Xml).Disks.Select(ImageReference.Of).OfType<ImageReference>()
             .Select(disk => new GuestDriveReply(disk.Target, $"{disk.Id}", disk.Alias, disk.ReadOnly));
@@ -110,9 +110,9 @@ sealed class RecordSteps(
         var isDefined = LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name))?.Uuid == guest.Uuid;
         // The record lacks a definition that virsh has created in the last seconds.
         var definedOn = (record.DefinedOn ?? []).Union(isDefined ? [host.Membership.Identity.Name] : []);
-        return new(described, [.. drives], [.. (record.Snapshots ?? []).Select(one => one.Entry)], isDefined)
+        return new(new(described, [.. drives], [.. (record.Snapshots ?? []).Select(one => one.Entry)], isDefined)
         {
             Run = record.Run, DefinedOn = record.Host is null ? [.. definedOn] : null,
-        };
+        });
     }
 }

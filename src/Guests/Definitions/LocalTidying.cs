@@ -87,7 +87,7 @@ sealed class LocalTidying(
             {
                 return true;
             }
-            var saved = await registration.RegisterAsync(new(DefinitionAction.Register, $"{guest.Uuid}", Direct: true));
+            var saved = await registration.RegisterAsync(new DefinitionStep.Register($"{guest.Uuid}") { Direct = true });
             host.Log.Info($"the edits of guest '{guest.Name}' were saved as revision {saved.Revision}");
             return true;
         }

@@ -60,6 +60,18 @@ sealed class RecordRestoration(
             now => now.Record is { IsMoving: false } ? null : record with { IsMoving = false });
     }
 
+    /// <summary>Freezes a record for its move to another domain, or undoes that.</summary>
+    /// <returns>The record.</returns>
+    public async Task<byte[]> SetMovingAsync(RegisteredGuest guest, bool isMoving)
+    {
+        guest = await store.ChangeAsync(guest, now =>
+            (now.Record is { IsRollingBack: false } movable ? movable : now.Valid) with { IsMoving = isMoving });
+        return guest.Record!.Format();
+    }
+
+    public Task DropMovedAsync(RegisteredGuest guest) => guest.Record is { IsMoving: true, IsRollingBack: false }
+        ? store.DeleteAsync(guest) : throw Refusal.Invalid($"the record of guest '{guest.Name}' is not moving, so it stays.");
+
     /// <summary>Blocks the starts of a stopped guest, so that its disks can be replaced.</summary>
     public async Task<RegisteredGuest> BeginRollbackAsync(RegisteredGuest guest, GuestArchive archive, GuestNotes notes)
     {

@@ -12,7 +12,7 @@ sealed class Registration(
     DefinitionStore store, GuestLocator locator, DiskSources sources, GuestRuns runs, RunDisks runDisks, DefinitionGate gate,
     KeptGuests kept, LocalDefinitions local, GuestFolder folder)
 {
-    public async Task<DefinitionReply> RegisterAsync(DefinitionStep step)
+    public async Task<DefinitionReply> RegisterAsync(DefinitionStep.Register step)
     {
         if (step is { Restart: { } isMarked, Xml: null } && await MarkAsync(step, isMarked) is { } marked)
         {
@@ -201,7 +201,7 @@ sealed class Registration(
 
     /// <summary>Changes the mark of a registered guest. That needs no libvirt, so it works on any host.</summary>
     /// <returns>Null if the guest is not registered yet, or if this host has edits to register too.</returns>
-    async Task<DefinitionReply?> MarkAsync(DefinitionStep step, bool isMarked)
+    async Task<DefinitionReply?> MarkAsync(DefinitionStep.Register step, bool isMarked)
     {
         var found = await locator.FindAsync(step.Guest, step.Direct);
         if (found is { Node: { } node })
@@ -220,7 +220,7 @@ sealed class Registration(
     }
 
     /// <summary>A guest volume has the name, so the guest is registered anew. In between, it is an ordinary domain here.</summary>
-    async Task<DefinitionReply> RenameAsync(RegisteredGuest guest, DomainXml domain, DefinitionStep step)
+    async Task<DefinitionReply> RenameAsync(RegisteredGuest guest, DomainXml domain, DefinitionStep.Register step)
     {
         var name = domain.Name;
         if (await locator.FindAsync(name) is not null)

@@ -29,7 +29,7 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
 
         async Task<DefinitionStepReply> AnswerAsync(string url, DefinitionStep step, TimeSpan timeout)
         {
-            if (step is { Action: DefinitionAction.Sources, Guest: "", Xml: { } xml } && indexOf.TryGetValue(xml, out var index)
+            if (step is DefinitionStep.Sources { Guest: "", Xml: { } xml } && indexOf.TryGetValue(xml, out var index)
                 && (await replies.GetOrAdd(url, _ => new(() => AskForAllAsync(url, definitions))).Value).TryGetValue(index, out var known))
             {
                 return new DefinitionStepReply(Disks: known.Disks);

@@ -129,7 +129,7 @@ sealed class LibvirtGuests : ILibvirtGuests
         var reply = new LibvirtReply(disks.Host.Links.Folder, await resume.CheckAsync(domain, found));
         start.ExpectResume(domain.Uuid);
         var mayBeRegistered = Definitions.MayBeRegistered(domain, await disks.Host.Volumes.ReadAsync());
-        return mayBeRegistered ? reply with { Next = DefinitionAction.Find } : reply;
+        return mayBeRegistered ? reply with { Next = NextStep.Find } : reply;
     }
 
     LibvirtReply Reply() => new(disks.Host.Links.Folder);

@@ -31,7 +31,7 @@ sealed class PrepareCall(
     public void ForgetMigration(Guid domain) => migrations.TryRemove(domain, out _);
 
     /// <returns>The step that a registered guest needs next.</returns>
-    public async Task<DefinitionAction?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isAutostart)
+    public async Task<NextStep?> PrepareAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isAutostart)
     {
         var isIncoming = migrations.TryGetValue(domain.Uuid, out var noted) && host.Clock.GetElapsedTime(noted) < MigrationNoteLasts;
         if (poolDisks.IsManagedByHand(domain, found))
@@ -55,13 +55,13 @@ sealed class PrepareCall(
             await RefuseBootAsync(domain, verified.FindAll(one => !one.Disk.Xml.ReadOnly), all);
         }
         saved.Begin(domain);
-        var next = DefinitionAction.Begin;
+        var next = NextStep.Begin;
         foreach (var disk in verified)
         {
             var attachment = await attachments.AttachAsync(domain, disk, all, isIncoming);
             if (attachment.State == AttachmentState.Incoming)
             {
-                next = DefinitionAction.Arrive;
+                next = NextStep.Arrive;
             }
         }
         ForgetMigration(domain.Uuid);
@@ -82,7 +82,7 @@ sealed class PrepareCall(
     }
 
     /// <summary>This guest is activated, watched and migrated manually, so only check that its disks are current.</summary>
-    async Task<DefinitionAction?> CheckOnlyAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isIncoming, bool isAutostart)
+    async Task<NextStep?> CheckOnlyAsync(DomainXml domain, IReadOnlyList<PoolDisk> found, bool isIncoming, bool isAutostart)
     {
         var all = await host.Volumes.ReadAsync();
         var verified = await attachments.VerifyAsync(domain, found, all, isIncoming);
@@ -90,7 +90,7 @@ sealed class PrepareCall(
         {
             coldStart.RequireErrorPolicy(domain, verified, isAutostart);
         }
-        return definitions.MayBeRegistered(domain, all) ? DefinitionAction.Begin : null;
+        return definitions.MayBeRegistered(domain, all) ? NextStep.Begin : null;
     }
 
     static void RefuseRepeatedDisk(DomainXml domain, List<VerifiedDisk> verified)

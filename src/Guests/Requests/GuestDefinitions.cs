@@ -1,4 +1,3 @@
-using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Control;
 using OvirtSpm.Guests.Definitions;
@@ -13,7 +12,7 @@ using OvirtSpm.Guests.Store;
 namespace OvirtSpm.Guests.Requests;
 
 /// <summary>Serves the requests about registered guests, or passes them to the node of the domain that has the guest.</summary>
-sealed class GuestDefinitions : IGuestDefinitions
+sealed partial class GuestDefinitions : IGuestDefinitions
 {
     /// <summary>H5: how long the stop of a guest waits for its last save, which continues afterwards.</summary>
     static readonly TimeSpan SaveTimeout = TimeSpan.FromSeconds(20);
@@ -34,6 +33,7 @@ sealed class GuestDefinitions : IGuestDefinitions
     readonly SavedGuests saved;
     readonly GuestAutostart autostart;
     readonly LocalTidying tidying;
+    readonly RequestTable table;
 
     public GuestDefinitions(
         AttachmentService disks, DomainDisks poolDisks, SavedGuests saved, OtherDomains others, GuestFolder folder, RestartHost restarts)
@@ -58,11 +58,12 @@ sealed class GuestDefinitions : IGuestDefinitions
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
         var removal = new LocalRemoval(host, restoration, local, kept, folder);
-        var records = new RecordSteps(host, store, inventory, export, restoration, removal, tidying, folder);
+        table = new(locator, doubles);
+        AddHandlers(new RecordSteps(host, store, inventory, export, removal, tidying, folder));
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
         var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, Restarts.Halted, folder);
         var settings = new GuestSettings(host, store, folder);
-        Control = new(store, locator, doubles, manualStart, shutdown, settings, records, admission, memory, inventory, folder);
+        Control = new(store, locator, doubles, manualStart, shutdown, settings, admission, memory, inventory, folder);
     }
 
     DefinitionSteps Steps => new(StepAsync);
@@ -186,174 +187,7 @@ sealed class GuestDefinitions : IGuestDefinitions
         return changed;
     }
 
-    public async Task<DefinitionStepReply> StepAsync(DefinitionStep step)
-    {
-        step = step with { Guest = (step.Guest ?? "").Trim() };
-        if (step is { Direct: false, Action: DefinitionAction.Register or DefinitionAction.Unregister or DefinitionAction.SetDisk })
-        {
-            await doubles.RequireOneRecordAsync(step.Guest);
-        }
-        var notes = new GuestNotes();
-        switch (step.Action)
-        {
-            case DefinitionAction.Sources when step.Definitions is { } many:
-                return new() { Sources = await sources.OwnOfEachAsync(many) };
-            case DefinitionAction.Sources:
-                return new(Disks: await sources.OwnAsync(XmlOf(step), withWriters: step.Guest.Length > 0));
-            case DefinitionAction.Use:
-                return new(Use: Guid.TryParse(step.Guest, out var uuid) ? sources.OwnUse(uuid) : null);
-            case DefinitionAction.Users:
-                return new() { Users = await inventory.UsersAsync() };
-            case DefinitionAction.Records:
-                return new() { Records = await inventory.RecordsAsync() };
-            case DefinitionAction.ProbeDisk when step.Names is [var disk]:
-                await ProbeAsync(step.Guest, disk);
-                return new();
-            case DefinitionAction.Holders:
-                return new() { Holders = await Restarts.HeldDisks.OwnAsync(XmlOf(step), step.Fence) };
-            case DefinitionAction.Renewing:
-                return new(Names: Restarts.Silence.Renewing()) { Gone = await Restarts.Silence.GoneAsync() };
-            case DefinitionAction.RanLast when step.Names is [_, ..] tops && Guid.TryParse(step.Guest, out var stopped):
-                var ranLast = await saved.RanLastAsync(stopped, tops);
-                return new(Names: ranLast is null ? [] : [host.Membership.Identity.Name]) { RanLast = ranLast };
-            case DefinitionAction.CheckVacancy:
-                await restoration.RequireVacancyAsync(XmlOf(step));
-                return new();
-            case DefinitionAction.Register:
-                var registered = await registration.RegisterAsync(step);
-                await Steps.Direct.FindAsync(registered.Name);
-                return new(registered);
-            case DefinitionAction.Restore:
-                var restored = await restoration.RestoreAsync(GuestArchive.Read(step.Data), notes);
-                host.Upgrades.Repeat(Upgrade.Records);
-                return await PublishAsync(restored, notes);
-            case DefinitionAction.Receive:
-                var record = GuestRecord.Parse(step.Data) ?? throw Refusal.Invalid("the data is not the record of a guest.");
-                return await PublishAsync(await restoration.ReceiveAsync(record));
-        }
-        return await locator.FindAsync(step.Guest, step.Direct) switch
-        {
-            { Own: { } own } => await ServeAsync(step, own, notes),
-            { Node: { } node } => await OtherDomains.PassOnAsync(node, step),
-            _ => await ServeUnregisteredAsync(step),
-        };
-    }
+    public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => table.AnswerAsync(step);
 
-    async Task ProbeAsync(string guest, string disk)
-    {
-        var isRestart = Guid.TryParse(guest, out var uuid) && RestartNote.Read(folder, uuid) is not null;
-        using var withoutFencing = isRestart ? DiskClaims.Suspend() : null;
-        await runDisks.ProbeAsync(disk);
-    }
-
-    void CheckStart(RegisteredGuest guest)
-    {
-        if (RestartNote.Read(folder, guest.Uuid) is { } restart)
-        {
-            restart.RequireWanted(guest);
-            return;
-        }
-        autostart.RefuseAtBoot(guest);
-    }
-
-    static DomainXml XmlOf(DefinitionStep step) => DomainXml.Parse(step.Xml ?? "");
-
-    async Task<DefinitionStepReply> PublishAsync(RegisteredGuest guest, GuestNotes? notes = null)
-    {
-        await Upkeep.PublishAsync(guest);
-        return new(notes?.AddTo(guest.Describe()) ?? guest.Describe());
-    }
-
-    async Task<DefinitionStepReply> ServeAsync(DefinitionStep step, RegisteredGuest guest, GuestNotes notes)
-    {
-        if (step.Action is DefinitionAction.BeginRollback or DefinitionAction.Export && guest.Record is { IsMoving: false })
-        {
-            await doubles.RefuseAsync(guest);
-        }
-        switch (step.Action)
-        {
-            case DefinitionAction.Find:
-                if (Upkeep.CheckForClash(guest) is { } clash)
-                {
-                    notes.Warnings.Add(clash);
-                }
-                return await PublishAsync(guest, notes);
-            case DefinitionAction.Begin:
-                // A manager that repeats a refused start then finds the current XML.
-                await Upkeep.PublishAsync(guest);
-                guest = await runs.BeginAsync(guest, XmlOf(step));
-                return new(runs.NotesOf(guest.Uuid).AddTo(guest.Describe()));
-            case DefinitionAction.CheckStart:
-                CheckStart(guest);
-                return new();
-            case DefinitionAction.Arrive:
-                var arrival = new GuestNotes();
-                local.KeepEdits(guest, arrival);
-                return await PublishAsync(await runs.ArriveAsync(guest, XmlOf(step), arrival));
-            case DefinitionAction.End:
-                await runs.TendAsync(guest);
-                return new();
-            case DefinitionAction.Define:
-                // H32: a run on another host has outdated an external snapshot on this one.
-                var hasLeft = guest.Valid is { Outside: null, Host: { } last } && last != host.Membership.Identity.Name;
-                if (await local.DefineAsync(guest, notes, dropsOverlays: hasLeft))
-                {
-                    notes.Warnings.Add(DefinitionUpkeep.EditAdvice(guest));
-                }
-                await tidying.TryNoteDefinitionAsync(guest);
-                return new(notes.AddTo(guest.Describe()));
-            case DefinitionAction.SetDisk when step.Names is [var target]:
-                return await PublishAsync(await registration.SetDiskAsync(guest, target, notes), notes);
-            case DefinitionAction.ReleaseDisk when step.Names is [var disk] && Guid.TryParse(disk, out var id):
-                await runs.ChangeDisksAsync(guest, held => held.Except([id]));
-                return new();
-            case DefinitionAction.BeginRollback:
-                guest = await restoration.BeginRollbackAsync(guest, GuestArchive.Read(step.Data), notes);
-                return new(notes.AddTo(guest.Describe()), guest.Record!.Format());
-            case DefinitionAction.EndRollback:
-                guest = await restoration.EndRollbackAsync(guest, GuestArchive.Read(step.Data), notes);
-                host.Upgrades.Repeat(Upgrade.Records);
-                return await PublishAsync(await runs.ResetAsync(guest, notes), notes);
-            case DefinitionAction.Export:
-                return await export.ExportAsync(guest);
-            case DefinitionAction.Unregister when await doubles.HasOtherRecordAsync(guest):
-                return new(await registration.DropDoubleAsync(guest, step.Force));
-            case DefinitionAction.Unregister:
-                var removed = await registration.UnregisterAsync(guest, step.Force);
-                await Upkeep.WithdrawAsync(guest.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing
-                    | ConfigureAwaitOptions.ContinueOnCapturedContext);
-                return new(removed);
-            case DefinitionAction.Leave or DefinitionAction.Stay:
-                var isMoving = step.Action == DefinitionAction.Leave;
-                guest = await store.ChangeAsync(guest, now =>
-                    (now.Record is { IsRollingBack: false } movable ? movable : now.Valid) with { IsMoving = isMoving });
-                return new(Data: guest.Record!.Format());
-            case DefinitionAction.Drop when guest.Record is { IsMoving: true, IsRollingBack: false }:
-                await store.DeleteAsync(guest);
-                return new();
-            default:
-                throw Refusal.Invalid($"the step '{step.Action}' is incomplete, or does not apply to guest '{guest.Name}' now.");
-        }
-    }
-
-    async Task<DefinitionStepReply> ServeUnregisteredAsync(DefinitionStep step)
-    {
-        switch (step.Action)
-        {
-            case DefinitionAction.Begin when XmlOf(step) is var starting && PortableXml.RevisionOf(starting) is not null:
-                var word = Shell.Name(starting.Name);
-                throw Refusal.Conflict($"guest '{starting.Name}' is not registered, but its definition comes from a registered guest, so "
-                    + $"it and this host's firmware state may be outdated. To use them, run 'spm guest register {word}'.");
-            case DefinitionAction.End when Guid.TryParse(step.Guest, out var uuid):
-                runs.Close(uuid);
-                return new();
-            case DefinitionAction.Find or DefinitionAction.Begin or DefinitionAction.Arrive or DefinitionAction.SetDisk
-                or DefinitionAction.ReleaseDisk or DefinitionAction.CheckStart:
-                return new();
-            case DefinitionAction.Export:
-                return await export.ExportUnregisteredAsync(step.Guest);
-            default:
-                throw GuestLocator.NotRegistered(step.Guest, step.Direct);
-        }
-    }
+    public Task<RecordStepReply> StepAsync(string guest, RecordStep step) => table.AnswerAsync(guest, step);
 }

@@ -30,7 +30,7 @@ static class DefinitionHook
     public static async Task FollowAsync(string operation, DomainXml domain, IEnumerable<(string Url, LibvirtReply? Reply)> replies)
     {
         // A domain that has only read-only disks of the guest cannot tell a migration from a start.
-        var asking = replies.Where(one => one.Reply?.Next is not null).OrderBy(one => one.Reply!.Next != DefinitionAction.Arrive);
+        var asking = replies.Where(one => one.Reply?.Next is not null).OrderBy(one => one.Reply!.Next != NextStep.Arrive);
         if (asking.FirstOrDefault() is not (var url, { Next: { } action }))
         {
             if (operation == "prepare")
@@ -42,8 +42,8 @@ static class DefinitionHook
         await using var node = TokenClient.OfUser(url, StartTimeout);
         var guest = await (action switch
         {
-            DefinitionAction.Begin => node.Steps.BeginAsync(domain.Uuid, $"{domain.Root}"),
-            DefinitionAction.Arrive => node.Steps.ArriveAsync(domain.Uuid, $"{domain.Root}"),
+            NextStep.Begin => node.Steps.BeginAsync(domain.Uuid, $"{domain.Root}"),
+            NextStep.Arrive => node.Steps.ArriveAsync(domain.Uuid, $"{domain.Root}"),
             _ => node.Steps.FindAsync($"{domain.Uuid}"),
         });
         if (operation == "restore")

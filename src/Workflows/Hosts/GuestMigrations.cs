@@ -15,7 +15,7 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
     {
         var hosts = await PoolLibvirt.ReadAsync(context, nodes[0], virsh, transport);
         await using var node = context.Connect(nodes[0]);
-        var guest = (await node.RecordStepAsync(name, new(RecordAction.Read))).Record.Guest;
+        var guest = (await node.RecordStepAsync(name, new RecordStep.Read())).Record.Guest;
         if (guest.State is not (DefinitionReply.Running or DefinitionReply.Stopping))
         {
             var host = guest.State == DefinitionReply.Saved ? guest.Host : to;
@@ -93,7 +93,7 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
         await using var node = context.Connect(nodes[0], PoolLibvirt.ReplyTimeout);
         for (var began = context.Clock.GetTimestamp(); context.Clock.GetElapsedTime(began) < ArrivalLimit;)
         {
-            if ((await node.RecordStepAsync($"{guest.Uuid}", new(RecordAction.Read))).Record.Guest.Host == host)
+            if ((await node.RecordStepAsync($"{guest.Uuid}", new RecordStep.Read())).Record.Guest.Host == host)
             {
                 break;
             }

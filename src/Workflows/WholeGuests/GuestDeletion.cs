@@ -20,7 +20,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             await guest.ChangeDisksAsync(command, await guest.FindHostAsync(), await ChooseDisksAsync(), new DeleteDiskRequest());
         }
         await UndefineEverywhereAsync();
-        await guest.StepAsync(new(RecordAction.Delete));
+        await guest.StepAsync(new RecordStep.Delete());
     }
 
     /// <summary>H15: also refuses a guest that is saved on some host.</summary>
@@ -96,7 +96,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
     /// <summary>A host that does not answer is no obstacle, because a guest must not wait for a dead one.</summary>
     async Task CheckHostsAsync()
     {
-        if ((await AskHostsAsync(RecordAction.CheckUndefine)).Refusals is [var first, ..])
+        if ((await AskHostsAsync(new RecordStep.CheckUndefine())).Refusals is [var first, ..])
         {
             throw Refusal.Conflict($"guest '{guest.Name}' was not deleted: {first}");
         }
@@ -104,7 +104,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
 
     async Task UndefineEverywhereAsync()
     {
-        var (silent, refusals) = await AskHostsAsync(RecordAction.Undefine);
+        var (silent, refusals) = await AskHostsAsync(new RecordStep.Undefine());
         var undefine = Advice.Undefine($"{guest.Reply.Uuid}");
         if (refusals is [var first, ..])
         {
@@ -117,13 +117,13 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
         }
     }
 
-    async Task<(List<string> Silent, List<string> Refusals)> AskHostsAsync(RecordAction action)
+    async Task<(List<string> Silent, List<string> Refusals)> AskHostsAsync(RecordStep step)
     {
         var hosts = (await guest.AskAsync(null, node => node.HostsAsync())).Where(host => host.Url is [_, ..])
             .ToLookup(PoolHosts.MayAnswer, host => host.Name);
         var (silent, refusals) = (hosts[false].Except(hosts[true]).ToList(), new List<string>());
         async Task<IReadOnlyList<DefinitionReply>> AskAsync(NodeClient node) =>
-            [(await node.RecordStepAsync($"{guest.Reply.Uuid}", new(action))).Record.Guest];
+            [(await node.RecordStepAsync($"{guest.Reply.Uuid}", step)).Record.Guest];
 
         var replies = await PoolHosts.CollectAsync(context.ConnectAsNode, guest.Url, hosts[true], AskAsync, (host, failed) =>
         {

@@ -22,7 +22,7 @@ sealed class GuestOperations(string self) : IGuestOperations
             case RevertGuestRequest { Snapshot: null } or DeleteGuestSnapshotRequest { Snapshot: null }:
                 throw Refusal.Invalid("specify the snapshot as 'snapshot'.");
         }
-        return (await WholeGuest.ReadAsync(context, self, request.Disk, RecordAction.Check)).Name;
+        return (await WholeGuest.ReadAsync(context, self, request.Disk, new RecordStep.Check())).Name;
     }
 
     public async Task<VolumeReply?> RunAsync(WorkflowContext context, GuestRequest request)

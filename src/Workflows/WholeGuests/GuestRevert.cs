@@ -116,7 +116,7 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         {
             if (!now.Get(entry.Name).Disks.Any(disk => reverted.Contains(disk.Id)))
             {
-                await guest.StepAsync(new(RecordAction.DropSnapshot, entry.Name));
+                await guest.StepAsync(new RecordStep.DropSnapshot(entry.Name));
             }
         }
     }

@@ -17,7 +17,7 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         var record = guest.Record;
         foreach (var entry in (await GuestSnapshotList.ReadAsync(context, guest, pool.Find)).Lost())
         {
-            record = (await guest.StepAsync(new(RecordAction.DropSnapshot, entry.Name, entry.Disks))).Record;
+            record = (await guest.StepAsync(new RecordStep.DropSnapshot(entry.Name, entry.Disks))).Record;
         }
         return new(context, guest.Url, record);
     }
@@ -39,7 +39,7 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         }
         // Only the host of a running guest has its present firmware state.
         var host = guest.IsRunning ? guest.Reply.Host : await guest.FindHostAsync();
-        await guest.StepAsync(new(RecordAction.PutSnapshot, name), host);
+        await guest.StepAsync(new RecordStep.PutSnapshot(name), host);
         try
         {
             var done = await snapshot.TakeAsync(disks, quiesce);
@@ -51,7 +51,7 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         {
             if (await snapshot.TryRemoveAsync(disks))
             {
-                await guest.StepAsync(new(RecordAction.DropSnapshot, name));
+                await guest.StepAsync(new RecordStep.DropSnapshot(name));
             }
             throw;
         }
@@ -81,7 +81,7 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         }
         if (hasEntry)
         {
-            await guest.StepAsync(new(RecordAction.DropSnapshot, name));
+            await guest.StepAsync(new RecordStep.DropSnapshot(name));
         }
     }
 
@@ -103,7 +103,7 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         {
             times[disk.Id] = GuestSnapshotList.LatestTimeOf(await disk.SnapshotsAsync(context));
         }
-        var after = (await guest.StepAsync(new(RecordAction.PutSnapshot, name, times), host)).Record;
+        var after = (await guest.StepAsync(new RecordStep.PutSnapshot(name, times), host)).Record;
         if (after.Run != guest.Record.Run || !after.Guest.Disks.ToHashSet().SetEquals(guest.Reply.Disks))
         {
             throw Refusal.Conflict($"no snapshot was taken, because guest '{guest.Name}' was started or changed meanwhile. Try again.");

@@ -25,10 +25,10 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
     public bool IsRunning => Reply.State is DefinitionReply.Running or DefinitionReply.Stopping;
 
     public static async Task<WholeGuest> ReadAsync(
-        WorkflowContext context, string url, string guest, RecordAction action = RecordAction.Read)
+        WorkflowContext context, string url, string guest, RecordStep? step = null)
     {
         await using var node = context.ConnectAsNode(url);
-        return new(context, url, (await node.RecordStepAsync(guest, new(action))).Record);
+        return new(context, url, (await node.RecordStepAsync(guest, step ?? new RecordStep.Read())).Record);
     }
 
     /// <returns>The guest's own host if its node answers; otherwise null, which stands for this host.</returns>
@@ -56,7 +56,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
 
     /// <param name="snapshot">Null, or a snapshot without an entry, for the present definition and firmware state.</param>
     public async Task<GuestArchive> ReadArchiveAsync(string? snapshot = null) =>
-        GuestArchive.Read((await StepAsync(new(RecordAction.ReadArchive, snapshot))).Archive);
+        GuestArchive.Read((await StepAsync(new RecordStep.ReadArchive(snapshot))).Archive);
 
     /// <param name="what">Such as <c>deleted</c>.</param>
     public void RequireStopped(string what)
@@ -104,7 +104,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
         }
         var hosts = (await AskAsync(null, node => node.HostsAsync())).Where(PoolHosts.MayAnswer).Select(host => host.Name);
         await PoolHosts.CollectAsync<RecordStepReply>(context.ConnectAsNode, url, hosts.Intersect(editors),
-            async node => [await node.RecordStepAsync($"{Reply.Uuid}", new(RecordAction.SaveEdits))]);
+            async node => [await node.RecordStepAsync($"{Reply.Uuid}", new RecordStep.SaveEdits())]);
         return true;
     }
 
@@ -116,7 +116,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
     /// <param name="command">The command that completes the operation.</param>
     public async Task ChangeDisksAsync(string command, string? host, IReadOnlyList<PlacedDisk> disks, DiskRequest change)
     {
-        var blocked = (await StepAsync(new(RecordAction.Block, command), host)).Record.Guest;
+        var blocked = (await StepAsync(new RecordStep.Block(command), host)).Record.Guest;
         Report(blocked);
         var isUntouched = Reply.State != DefinitionReply.Moving;
         try
@@ -129,7 +129,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
         }
         catch (Refusal refused) when (isUntouched && VolumeOps.RequestDeduplicator.IsDefinitive(refused))
         {
-            await StepAsync(new(RecordAction.Unblock, command), host);
+            await StepAsync(new RecordStep.Unblock(command), host);
             throw;
         }
         catch (Refusal)

@@ -67,16 +67,18 @@ sealed class GuestSite : IDisposable
 
     public void Dispose() => World.Dispose();
 
+    /// <summary>The step that libvirt's hook sends after a node's reply to its <c>prepare</c> call.</summary>
+    public static DefinitionStep After(LibvirtReply reply, string guest, string xml) =>
+        reply.Next!.Value == NextStep.Arrive ? new Arrive(guest, xml) : new Begin(guest, xml);
+
     public DefinitionStepReply Step(GuestHost host, DefinitionStep step) =>
         World.Await(host.CallAsync(node => node.Definitions!.StepAsync(step)));
-
-    public DefinitionStepReply Step(GuestHost host, DefinitionAction action, string? xml = null) => Step(host, new(action, "vm", xml));
 
     /// <summary>Also clears the guest volume through <see cref="Stored"/>, so that the guest can be registered again.</summary>
     public DefinitionReply Unregister(GuestHost host, bool force = false)
     {
         Assert.NotNull(Stored());
-        var removed = Step(host, new(DefinitionAction.Unregister, Uuid) { Force = force }).Guest!;
+        var removed = Step(host, new Unregister(Uuid) { Force = force }).Guest!;
         Assert.Null(Stored());
         return removed;
     }
@@ -84,7 +86,7 @@ sealed class GuestSite : IDisposable
     /// <summary>Replaces the image UUIDs with the host's paths.</summary>
     public DomainXml Render(GuestHost host, DomainXml domain)
     {
-        var sources = Step(host, new(DefinitionAction.Sources, "", $"{domain.Root}")).Disks!.ToDictionary(one => one.Target);
+        var sources = Step(host, new Sources("", $"{domain.Root}")).Disks!.ToDictionary(one => one.Target);
         return PortableXml.Edit(domain, copy =>
             copy.Disks.Where(disk => sources.ContainsKey(disk.Target)).ToList()
                 .ForEach(disk => disk.Element.ReplaceWith(XElement.Parse(sources[disk.Target].Local))));
@@ -93,7 +95,7 @@ sealed class GuestSite : IDisposable
     /// <summary>As <c>spm guest start</c>.</summary>
     public DefinitionReply Start(GuestHost host)
     {
-        Step(host, DefinitionAction.Define);
+        Step(host, new Define("vm"));
         return Boot(host, DefinedOn(host)!);
     }
 
@@ -110,7 +112,7 @@ sealed class GuestSite : IDisposable
     {
         try
         {
-            return Step(host, Hook(host, "prepare", $"{domain.Root}").Next!.Value, $"{domain.Root}").Guest!;
+            return Step(host, After(Hook(host, "prepare", $"{domain.Root}"), "vm", $"{domain.Root}")).Guest!;
         }
         catch (Refusal)
         {
@@ -136,7 +138,7 @@ sealed class GuestSite : IDisposable
             [VolumeLookup.FindDisk(disk, await host.Attachments.Host.Volumes.ReadAsync())])));
         host.Libvirt.Run(running);
         host.Libvirt.Define(defined);
-        Step(host, new(DefinitionAction.SetDisk, "vm", Names: [target]));
+        Step(host, new SetDisk("vm", [target]));
     }
 
     /// <summary>What the node does when it sees that the guest has closed a disk.</summary>

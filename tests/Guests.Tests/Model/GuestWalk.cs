@@ -102,7 +102,7 @@ sealed class GuestWalk
 
     void Start(GuestHost host)
     {
-        site.Step(host, DefinitionAction.Define);
+        site.Step(host, new Define("vm"));
         StartWithVirsh(host);
     }
 
@@ -179,22 +179,22 @@ sealed class GuestWalk
                 Define(host, DomainXml.Parse(GuestSite.Xml("", GuestSite.Disks[0])));
             }
         }
-        site.Step(host, DefinitionAction.Register);
+        site.Step(host, new Register("vm"));
     }
 
     void RegisterFile(GuestHost host)
     {
-        site.Step(host, DefinitionAction.Find);
+        site.Step(host, new Find("vm"));
         var (file, description) = (DomainXml.Parse(host.Folder.Read("vm.xml")!), model.NewValue("definition"));
         file.Root.SetElementValue("description", description);
-        site.Step(host, DefinitionAction.Register, $"{file.Root}");
+        site.Step(host, new Register("vm", $"{file.Root}"));
         model.Need(description);
     }
 
     void RegisterTypo(GuestHost host)
     {
-        site.Step(host, DefinitionAction.Find);
-        site.Step(host, DefinitionAction.Register, host.Folder.Read("vm.xml")!.Replace("<devices>", $"{ScriptedLibvirt.Typo}<devices>"));
+        site.Step(host, new Find("vm"));
+        site.Step(host, new Register("vm", host.Folder.Read("vm.xml")!.Replace("<devices>", $"{ScriptedLibvirt.Typo}<devices>")));
     }
 
     /// <summary>The guest goes on running without its disk, so the pool must not hand that disk to a second run.</summary>
@@ -209,12 +209,12 @@ sealed class GuestWalk
     /// <summary>Returns to a backup of the present state, in which someone has changed the NVRAM's path.</summary>
     void RollBack(GuestHost host)
     {
-        var backup = GuestArchive.Read(site.Step(host, DefinitionAction.Export).Data);
+        var backup = GuestArchive.Read(site.Step(host, new Export("vm")).Data);
         var forged = PortableXml.Edit(backup.Definition, copy => copy.Root.Element("os")!.SetElementValue("nvram", GuestModel.ForeignFile));
         var data = (backup with { Definition = forged }).Format();
         world.CancelCrash();
-        site.Step(host, new(DefinitionAction.BeginRollback, "vm", Data: data));
-        site.Step(host, new(DefinitionAction.EndRollback, "vm", Data: data));
+        site.Step(host, new BeginRollback("vm", data));
+        site.Step(host, new EndRollback("vm", data));
     }
 
     /// <summary>As <c>virsh domrename</c> and <c>spm guest register</c> on the guest's last host. The other steps need the name.</summary>
@@ -225,7 +225,7 @@ sealed class GuestWalk
             return;
         }
         world.CancelCrash();
-        site.Step(host, DefinitionAction.Define);
+        site.Step(host, new Define("vm"));
         Rename(host, "vm", "other");
         Rename(host, "other", "vm");
     }
@@ -241,13 +241,13 @@ sealed class GuestWalk
         host.Libvirt.Undefine(from);
         host.Libvirt.Define(renamed);
         site.MoveRecordToFirstHalf();
-        var failure = Record.Exception(() => site.Step(host, new(DefinitionAction.Register, to)));
+        var failure = Record.Exception(() => site.Step(host, new Register(to)));
         Assert.True(failure is null, $"the guest cannot be renamed to '{to}': {failure?.Message}");
     }
 
     void ListUsers(GuestHost host)
     {
-        var used = site.Step(host, DefinitionAction.Users).Users!.SelectMany(user => user.Disks).Select(disk => disk.Volume).ToList();
+        var used = site.Step(host, new Users("vm")).Users!.SelectMany(user => user.Disks).Select(disk => disk.Volume).ToList();
         var (stored, defined) = (site.Stored()!, GuestSite.DefinedOn(host));
         var isOutdated = defined is not null && PortableXml.RevisionOf(defined) is { } mark && mark[^12..] != stored.Revision[^12..];
         var texts = string.Concat(
@@ -275,11 +275,11 @@ sealed class GuestWalk
     /// <summary>As <c>spm guest detach</c> and <c>attach</c>, without a change to a running guest.</summary>
     void ExchangeDisk(GuestHost host)
     {
-        site.Step(host, DefinitionAction.Define);
+        site.Step(host, new Define("vm"));
         var disk = XElement.Parse(GuestSite.DiskXml("vda", Pick(GuestSite.Disks)));
         var changed = PortableXml.Edit(GuestSite.DefinedOn(host)!, copy => copy.Disks[0].Element.ReplaceWith(disk));
         host.Libvirt.Define(site.Render(host, changed));
-        site.Step(host, new(DefinitionAction.SetDisk, "vm", Names: ["vda"]));
+        site.Step(host, new SetDisk("vm", ["vda"]));
     }
 
     void Undefine(GuestHost host)
@@ -292,7 +292,7 @@ sealed class GuestWalk
         }
     }
 
-    void Unregister(GuestHost host) => site.Step(host, DefinitionAction.Unregister);
+    void Unregister(GuestHost host) => site.Step(host, new Unregister("vm"));
 
     /// <summary>Another guest gets the name, and with it the NVRAM's path.</summary>
     void InstallNamesake(GuestHost host)
@@ -319,7 +319,7 @@ sealed class GuestWalk
             return;
         }
         // The scripted source has no QEMU that could agree to a migration, so the disks are not attached.
-        site.Step(host, DefinitionAction.Arrive, $"{running.Root}");
+        site.Step(host, new Arrive("vm", $"{running.Root}"));
         Array.ForEach(GuestSite.FilesOf(host), file => ScriptedLibvirt.Write(file, "blank"));
     }
 }

@@ -24,7 +24,7 @@ sealed class RestartModel : IDisposable
         }
         var xml = GuestSite.Xml("", GuestSite.Disks[0]).Replace("<devices>", $"<memory unit='GiB'>1</memory><devices>{devices}");
         Home.Libvirt.Define(Site.Render(Home, DomainXml.Parse(xml)));
-        Site.Step(Home, new(DefinitionAction.Register, "vm") { Restart = isMarked });
+        Site.Step(Home, new Register("vm", Restart: isMarked));
         Start(Home);
         Pass(40);
     }
@@ -72,7 +72,7 @@ sealed class RestartModel : IDisposable
         World.Await(host.CallAsync(node => node.GuestControl!.SetAsync("vm", settings)));
 
     public DefinitionReply Mark(GuestHost host, bool isMarked) =>
-        Site.Step(host, new(DefinitionAction.Register, "vm") { Restart = isMarked }).Guest!;
+        Site.Step(host, new Register("vm", Restart: isMarked)).Guest!;
 
     public void Pass(int seconds)
     {
@@ -157,7 +157,7 @@ sealed class RestartModel : IDisposable
         source.Qemu?.Kill();
         source.Qemu = new ScriptedQemu(World, source, "running") { Migration = "active" };
         Site.Wait(10);
-        Site.Step(destination, DefinitionAction.Define);
+        Site.Step(destination, new Define("vm"));
         var arriving = GuestSite.DefinedOn(destination)!;
         ScriptedLibvirt.Write(destination.Libvirt.StartingMark, "");
         Site.Hook(destination, "migrate", $"{arriving.Root}");
@@ -210,7 +210,7 @@ sealed class RestartModel : IDisposable
         try
         {
             var reply = await node.Libvirt!.HookAsync(new("prepare", xml));
-            await node.Definitions!.StepAsync(new(reply.Next!.Value, GuestSite.Uuid, xml));
+            await node.Definitions!.StepAsync(GuestSite.After(reply, GuestSite.Uuid, xml));
             if (StartsFail)
             {
                 throw Refusal.Conflict("virsh refused: Cannot access storage file '/srv/tools.img'");

@@ -79,7 +79,7 @@ public sealed class GuestFitTests
     {
         using var model = new RestartModel(devices: Folder);
         model.Stop(model.Home);
-        model.Site.Step(model.Other, DefinitionAction.Define);
+        model.Site.Step(model.Other, new Define("vm"));
 
         Assert.Contains("only on host2", Assert.Throws<Refusal>(() => model.Start(model.Other)).Message);
         Assert.Throws<Refusal>(() => model.Site.Boot(model.Other, GuestSite.DefinedOn(model.Other)!));
@@ -96,9 +96,9 @@ public sealed class GuestFitTests
     {
         using var model = new RestartModel(devices: Folder);
         model.Stop(model.Home);
-        var archive = GuestArchive.Read(model.Site.Step(model.Home, DefinitionAction.Export).Data) with { Settings = null };
+        var archive = GuestArchive.Read(model.Site.Step(model.Home, new Export("vm")).Data) with { Settings = null };
         model.Site.Unregister(model.Home);
-        model.Site.Step(model.Other, new(DefinitionAction.Restore, "vm", Data: archive.Format()));
+        model.Site.Step(model.Other, new Restore("vm", archive.Format()));
 
         Assert.Contains("'spm guest set vm --hosts host1'", Assert.Throws<Refusal>(() => model.Start(model.Other)).Message);
         model.Set(model.Other, new(Hosts: ["host1"]));
@@ -113,10 +113,10 @@ public sealed class GuestFitTests
         using var model = new RestartModel(devices: Folder);
         model.Set(model.Home, new(Autostart: true, Order: 7));
         model.Stop(model.Home);
-        var archive = model.Site.Step(model.Home, DefinitionAction.Export).Data;
+        var archive = model.Site.Step(model.Home, new Export("vm")).Data!;
         model.Site.Unregister(model.Home);
 
-        var restored = model.Site.Step(model.Other, new(DefinitionAction.Restore, "vm", Data: archive)).Guest!;
+        var restored = model.Site.Step(model.Other, new Restore("vm", archive)).Guest!;
 
         Assert.Equal(["host2"], restored.Hosts);
         Assert.Equal((true, 7), (restored.Autostart, restored.Order));

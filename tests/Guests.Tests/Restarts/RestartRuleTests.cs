@@ -25,7 +25,7 @@ public sealed class RestartRuleTests
     {
         using var model = new RestartModel();
         var hasAttached = false;
-        model.BeforeHook = host => host.Service!.Definitions!.StepAsync(new(DefinitionAction.Register, "vm") { Restart = false });
+        model.BeforeHook = host => host.Service!.Definitions!.StepAsync(new Register("vm", Restart: false));
 
         model.Home.PowerOff();
         model.World.Scheduler.Run(model.World.Scheduler.Now + TimeSpan.FromSeconds(30), () => hasAttached |= model.Other.IsWriter);

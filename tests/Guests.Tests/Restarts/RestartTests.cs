@@ -72,7 +72,7 @@ public sealed class RestartTests
         var xml = $"<domain><name>web</name><uuid>{new Guid(7, 0, 0, new byte[8])}</uuid><os/>"
             + $"<devices>{Model.GuestSite.DiskXml("vda", Model.GuestSite.Disks[1])}</devices></domain>";
         xml = $"{model.Site.Render(model.Home, DataPath.Disks.DomainXml.Parse(xml)).Root}";
-        model.Other.LoseRecord(model.Site.Step(model.Home, new(DefinitionAction.Register, "web", xml)).Guest!.Volume);
+        model.Other.LoseRecord(model.Site.Step(model.Home, new Register("web", xml)).Guest!.Volume);
         IEnumerable<WarningReply> Failures() => model.Other.Service!.Status().Ranked!.Where(one => one.Code == ProblemCode.ServiceFailed);
 
         model.Home.PowerOff();
@@ -223,11 +223,11 @@ public sealed class RestartTests
         model.Other.Libvirt.IsReachable = false;
 
         Assert.Equal((null, revision), (model.Mark(model.Other, false).Restart, model.Site.Stored()!.Revision));
-        Assert.Null(model.Site.Step(model.Home, DefinitionAction.Register).Guest!.Restart);
+        Assert.Null(model.Site.Step(model.Home, new Register("vm")).Guest!.Restart);
         Assert.True(model.Mark(model.Other, true).Restart);
         var withoutMark = GuestSite.Xml("edited", GuestSite.Disks[0]);
 
-        Assert.True(model.Site.Step(model.Home, DefinitionAction.Register, withoutMark).Guest!.Restart);
+        Assert.True(model.Site.Step(model.Home, new Register("vm", withoutMark)).Guest!.Restart);
     }
 
     [Theory]
@@ -267,7 +267,7 @@ public sealed class RestartTests
     public void H20_a_host_that_renews_in_another_domain_is_not_fenced()
     {
         using var model = new RestartModel();
-        model.Other.OtherDomain = step => new(Names: step.Action == DefinitionAction.Renewing ? ["host2"] : null);
+        model.Other.OtherDomain = step => new(Names: step is Renewing ? ["host2"] : null);
 
         (model.Home.IsCutOff, model.Home.HasLostStorage) = (true, true);
         model.Pass(60);

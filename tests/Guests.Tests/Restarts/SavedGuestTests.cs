@@ -17,7 +17,7 @@ public sealed class SavedGuestTests : IDisposable
     [InlineData(true)]
     public void G7_a_saved_guest_is_listed_as_that_and_starts_on_no_other_host(bool isHostAway)
     {
-        model.Site.Step(model.Other, DefinitionAction.Define);
+        model.Site.Step(model.Other, new Define("vm"));
         model.Save(model.Home);
         if (isHostAway)
         {

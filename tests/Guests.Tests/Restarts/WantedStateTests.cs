@@ -172,7 +172,7 @@ public sealed class WantedStateTests
         using var model = new RestartModel();
         model.Set(model.Other, new(Order: 5, Hosts: [" host1", "2"], Autostart: true));
 
-        var guest = model.Site.Step(model.Home, DefinitionAction.Register, GuestSite.Xml("edited", GuestSite.Disks[0])).Guest!;
+        var guest = model.Site.Step(model.Home, new Register("vm", GuestSite.Xml("edited", GuestSite.Disks[0]))).Guest!;
 
         Assert.Equal((5, "host1 host2", true), (guest.Order, string.Join(' ', guest.Hosts!), guest.Autostart));
         Assert.Contains("no host 'host3'", Assert.Throws<Refusal>(() => model.Set(model.Other, new(Hosts: ["host3"]))).Message);

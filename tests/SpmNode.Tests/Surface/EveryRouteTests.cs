@@ -112,7 +112,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
                     Expect(status == HttpStatusCode.BadRequest, operation, $"without {name}: {text}");
                 }
             }
-            foreach (var name in example.AsObject().Select(field => field.Key).Except(["change", "op", "work", "step"]))
+            foreach (var name in example.AsObject().Select(field => field.Key).Except(["action", "change", "op", "work", "step"]))
             {
                 var (status, text, _) = await CallAsync(operation, Role.Admin, With(example, name + name[^1]));
                 Expect(status == HttpStatusCode.BadRequest && text.Contains("Did you mean", StringComparison.Ordinal), operation, text);
@@ -213,7 +213,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
             // The examples of these routes only read, and so have no audit line.
             var body = $"{operation}" switch
             {
-                StepsRoute => Step(DefinitionAction.Define),
+                StepsRoute => Step("define"),
                 "POST /v1/definitions/{guest}/steps" => """{"action":"dropSnapshot","name":"monday"}""",
                 _ => null,
             };
@@ -233,7 +233,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
     public async Task A_step_that_only_reads_the_guests_has_no_audit_line()
     {
         var steps = routes.Single(route => $"{route.Operation}" == StepsRoute).Operation;
-        foreach (var action in new[] { DefinitionAction.Sources, DefinitionAction.Users, DefinitionAction.Unregister })
+        foreach (var action in new[] { "sources", "users", "unregister" })
         {
             await CallAsync(steps, Role.Admin, Step(action));
         }
@@ -272,7 +272,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
         return body.ToJsonString();
     }
 
-    static string Step(DefinitionAction action) => JsonSerializer.Serialize(new DefinitionStep(action, "web"), WireJson.Options);
+    static string Step(string action) => $$"""{"action":"{{action}}","guest":"web"}""";
 
     static IEnumerable<string> TextsOf(JsonNode? node) => node switch
     {

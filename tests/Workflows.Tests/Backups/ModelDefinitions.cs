@@ -15,44 +15,46 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
     public async Task<DefinitionStepReply> StepAsync(DefinitionStep step)
     {
         var guest = world.Guests.Find(one => one.Name == step.Guest || $"{one.Uuid}" == step.Guest);
-        var tops = step.Action is DefinitionAction.Users or DefinitionAction.Export ? await world.TopsAsync() : [];
-        switch (step.Action)
+        var tops = step is DefinitionStep.Users or DefinitionStep.Export ? await world.TopsAsync() : [];
+        switch (step)
         {
-            case DefinitionAction.Users when world.DeniesUsers:
+            case DefinitionStep.Users when world.DeniesUsers:
                 throw new Refusal(RefusalCode.Denied, "only an admin may list the guests.");
-            case DefinitionAction.Users:
+            case DefinitionStep.Users:
                 return new() { Users = [.. world.Guests.Select(one => UserOf(one, tops)).Where(IsUser)] };
-            case DefinitionAction.Find or DefinitionAction.Define:
+            case DefinitionStep.Find or DefinitionStep.Define:
                 return new(guest?.Describe());
-            case DefinitionAction.Sources:
-                var id = $"{ImageReference.Of(DomainXml.Parse(step.Xml!).Disks[0])?.Id}";
+            case DefinitionStep.Sources sources:
+                var id = $"{ImageReference.Of(DomainXml.Parse(sources.Xml!).Disks[0])?.Id}";
                 var named = (await node.VolumesAsync()).Where(one => VolumePart.IsTop(one) ? one.Disk == id : one.Volume == id);
                 return new(Disks: [.. named.Select(one => new DiskSourceReply("", "", "") { Volume = one.Volume })]);
-            case DefinitionAction.RanLast:
+            case DefinitionStep.RanLast:
                 return new(Names: guest?.RanLastHere is null ? [] : [node.HostName]) { RanLast = guest?.RanLastHere };
-            case DefinitionAction.Export when guest is { IsDefined: false }:
+            case DefinitionStep.Export when guest is { IsDefined: false }:
                 return new();
-            case DefinitionAction.Export:
+            case DefinitionStep.Export:
                 return new(Data: guest!.Export(id => tops[id].Top.Image).Format()) { Warnings = world.ExportWarnings };
-            case DefinitionAction.CheckVacancy:
-                RequireVacancy(DomainXml.Parse(step.Xml!));
+            case DefinitionStep.CheckVacancy vacancy:
+                RequireVacancy(DomainXml.Parse(vacancy.Xml));
                 return new();
-            case DefinitionAction.Restore:
-                var archive = GuestArchive.Read(step.Data);
+            case DefinitionStep.Restore restore:
+                var archive = GuestArchive.Read(restore.Data);
                 RequireVacancy(archive.Definition);
                 world.Guests.Add(ModelGuest.Of(archive));
                 return new(world.Guests[^1].Describe());
-            case DefinitionAction.BeginRollback when guest is { IsRunning: false }:
+            case DefinitionStep.BeginRollback when guest is { IsRunning: false }:
                 guest.Rollback ??= Guid.NewGuid();
                 return new(guest.Describe(), new GuestRecord("", "") { Run = guest.Rollback.Value }.Format());
-            case DefinitionAction.EndRollback when guest is { Rollback: not null }:
-                guest.Take(GuestArchive.Read(step.Data));
+            case DefinitionStep.EndRollback end when guest is { Rollback: not null }:
+                guest.Take(GuestArchive.Read(end.Data));
                 (guest.Rollback, guest.Unfinished) = (null, null);
                 return new(guest.Describe());
             default:
-                throw Refusal.Invalid($"the step '{step.Action}' does not apply now.");
+                throw Refusal.Invalid($"the step '{step}' does not apply now.");
         }
     }
+
+    public Task<RecordStepReply> StepAsync(string guest, RecordStep step) => new ModelRecords(world).StepAsync(guest, step);
 
     static bool IsUser(GuestUserReply guest) => guest.Disks.Any(disk => disk.Volume is not null);
 

@@ -8,34 +8,35 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
     public Task<RecordStepReply> StepAsync(string guest, RecordStep step)
     {
         var found = Find(guest);
-        var archive = found.Entries.Find(one => one.Entry.Name == step.Name).Archive ?? found.Export(id => id).Format();
-        switch (step.Action)
+        var archive = found.Entries.Find(one => one.Entry.Name == (step as RecordStep.ReadArchive)?.Name).Archive
+            ?? found.Export(id => id).Format();
+        switch (step)
         {
-            case RecordAction.PutSnapshot:
-                found.Entries.RemoveAll(one => one.Entry.Name == step.Name);
-                found.Entries.Add((new(step.Name!, DateTimeOffset.UtcNow, step.Disks), found.Export(id => id).Format()));
+            case RecordStep.PutSnapshot(var name, var disks):
+                found.Entries.RemoveAll(one => one.Entry.Name == name);
+                found.Entries.Add((new(name, DateTimeOffset.UtcNow, disks), found.Export(id => id).Format()));
                 break;
-            case RecordAction.DropSnapshot:
-                found.Entries.RemoveAll(one => one.Entry.Name == step.Name);
+            case RecordStep.DropSnapshot { Name: var dropped }:
+                found.Entries.RemoveAll(one => one.Entry.Name == dropped);
                 break;
-            case RecordAction.Block:
-                (found.Rollback, found.Unfinished) = (found.Rollback ?? Guid.NewGuid(), step.Name);
+            case RecordStep.Block block:
+                (found.Rollback, found.Unfinished) = (found.Rollback ?? Guid.NewGuid(), block.Name);
                 break;
-            case RecordAction.Unblock:
+            case RecordStep.Unblock:
                 (found.Rollback, found.Unfinished) = (null, null);
                 break;
-            case RecordAction.CheckUndefine or RecordAction.Undefine when found.Obstacle is { } obstacle:
+            case RecordStep.CheckUndefine or RecordStep.Undefine when found.Obstacle is { } obstacle:
                 throw Refusal.Conflict(obstacle);
-            case RecordAction.SaveEdits when found.UnsavedDetach is { } target:
+            case RecordStep.SaveEdits when found.UnsavedDetach is { } target:
                 found.Disks.Remove(target);
                 break;
-            case RecordAction.Delete:
+            case RecordStep.Delete:
                 world.Guests.Remove(found);
                 break;
         }
         var drives = found.Disks.Select(disk => new GuestDriveReply(disk.Key, disk.Value, null, ReadOnly: false));
         var record = new GuestRecordReply(found.Describe(), [.. drives], [.. found.Entries.Select(one => one.Entry)], IsDefinedHere: true);
-        return Task.FromResult(new RecordStepReply(record, step.Action == RecordAction.ReadArchive ? archive : null));
+        return Task.FromResult(new RecordStepReply(record, step is RecordStep.ReadArchive ? archive : null));
     }
 
     public Task<bool> IsKnownAsync(string guest) => Task.FromResult(false);

@@ -52,13 +52,15 @@ public sealed class DefinitionMoveTests
                 request is GetVolumeRequest && State is not null ? VolumeReply.Merged(volume) with { Guest = Guest } : null;
         }
 
+        public Task<RecordStepReply> StepAsync(string guest, RecordStep step) => throw new NotSupportedException();
+
         public Task<DefinitionStepReply> StepAsync(DefinitionStep step)
         {
-            State = step.Action switch
+            State = step switch
             {
-                DefinitionAction.Leave => DefinitionReply.Moving,
-                DefinitionAction.Stay or DefinitionAction.Receive => DefinitionReply.Stopped,
-                DefinitionAction.Drop => null,
+                DefinitionStep.Leave => DefinitionReply.Moving,
+                DefinitionStep.Stay or DefinitionStep.Receive => DefinitionReply.Stopped,
+                DefinitionStep.Drop => null,
                 _ => State,
             };
             // A search of all domains prefers a record that can start the guest.

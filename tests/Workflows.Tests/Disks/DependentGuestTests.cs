@@ -69,6 +69,8 @@ public sealed class DependentGuestTests
     {
         public Task<IReadOnlyList<DefinitionReply>> ListAsync() => throw new NotSupportedException();
 
+        public Task<RecordStepReply> StepAsync(string name, RecordStep step) => throw new NotSupportedException();
+
         public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => Task.FromResult(new DefinitionStepReply { Users = [guest] });
     }
 }

@@ -1,0 +1,55 @@
+using System.Text.Json.Serialization;
+
+namespace OvirtSpm.Contracts;
+
+/// <summary>A step of an operation on a whole guest. Only nodes and restores send it.</summary>
+[JsonPolymorphic(TypeDiscriminatorPropertyName = "action")]
+[JsonDerivedType(typeof(Read), "read")]
+[JsonDerivedType(typeof(Check), "check")]
+[JsonDerivedType(typeof(PutSnapshot), "putSnapshot")]
+[JsonDerivedType(typeof(DropSnapshot), "dropSnapshot")]
+[JsonDerivedType(typeof(ReadArchive), "readArchive")]
+[JsonDerivedType(typeof(Block), "block")]
+[JsonDerivedType(typeof(Unblock), "unblock")]
+[JsonDerivedType(typeof(Undefine), "undefine")]
+[JsonDerivedType(typeof(Delete), "delete")]
+[JsonDerivedType(typeof(SaveEdits), "saveEdits")]
+[JsonDerivedType(typeof(CheckUndefine), "checkUndefine")]
+public abstract record RecordStep
+{
+    internal bool IsAudited => this is not (Read or Check or CheckUndefine or SaveEdits);
+
+    public sealed record Read : RecordStep;
+
+    /// <summary>Reads the record, and fails if the other steps would.</summary>
+    public sealed record Check : RecordStep;
+
+    /// <summary>Stores a snapshot's entry with the present definition and firmware state.</summary>
+    public sealed record PutSnapshot(string Name, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null) : RecordStep;
+
+    /// <param name="Disks">The entry stays if it has others, because the snapshot was then taken again. Null drops any.</param>
+    public sealed record DropSnapshot(string Name, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null) : RecordStep;
+
+    /// <summary>Returns a snapshot's archive, or else that of the record.</summary>
+    public sealed record ReadArchive(string? Name = null) : RecordStep;
+
+    /// <summary>Keeps a stopped guest's record on this host, and blocks its starts.</summary>
+    /// <param name="Name">The command that completes the operation.</param>
+    public sealed record Block(string Name) : RecordStep;
+
+    public sealed record Unblock(string Name) : RecordStep;
+
+    /// <summary>Removes a blocked guest's definition and firmware files from this host's libvirt.</summary>
+    public sealed record Undefine : RecordStep;
+
+    /// <summary>Deletes a blocked guest's record.</summary>
+    public sealed record Delete : RecordStep;
+
+    /// <summary>Saves the edits of the guest on this host without the usual pause.</summary>
+    public sealed record SaveEdits : RecordStep;
+
+    /// <summary>Changes nothing, and fails if this host would refuse to undefine the guest.</summary>
+    public sealed record CheckUndefine : RecordStep;
+}
+
+public sealed record RecordStepReply(GuestRecordReply Record, byte[]? Archive = null);
