@@ -16,7 +16,7 @@ public sealed record DefinitionReply(
 
     public const string Stopping = "stopping", Saved = "saved";
 
-    /// <summary>Only in the list with <c>all=true</c> and a guest's description. <see cref="State"/> asks no host.</summary>
+    /// <summary>Only in the list with <c>all=true</c>, and in a guest's description, whose state is the verdict's.</summary>
     public VerdictReply? Verdict { get; init; }
 
     /// <summary>True for a guest that a host only watches. It has no UUID, and its disks are volumes.</summary>

@@ -25,10 +25,6 @@ public sealed partial class VolumeNames
 
     public static bool MentionsVolume(string message) => Mention().IsMatch(message);
 
-    /// <summary>The UUIDs that <see cref="Apply"/> would look up in a message.</summary>
-    public static IEnumerable<string> MentionedIn(string message) =>
-        Mention().Matches(message).Select(mention => mention.Groups["uuid"].Value).Distinct();
-
     /// <summary>Replaces each <c>volume UUID</c> and each quoted UUID by the disk's name. Commands keep their UUIDs.</summary>
     /// <param name="isPast">Names only the disks, because a volume may have become a snapshot since the message.</param>
     public string Apply(string message, bool isPast = false) => Mention().Replace(message, mention =>

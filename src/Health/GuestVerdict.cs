@@ -71,7 +71,7 @@ static class GuestVerdict
         }
         if (!isWanted || stored == GuestStates.Saved)
         {
-            return new(stored, stored == GuestStates.Stopping ? Severity.Warning : Severity.Ok, record.Reason);
+            return new(stored, stored is GuestStates.Stopping or GuestStates.Unknown ? Severity.Warning : Severity.Ok, record.Reason);
         }
         if (stored == GuestStates.Restarting)
         {

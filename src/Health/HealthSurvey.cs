@@ -69,7 +69,7 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
             // Storage that does not respond would only delay the verdict again.
             return state with { Disks = unread.Count > 0 ? volumes.Last : null };
         }
-        return state with { Disks = await ReadDisksAsync(unread) };
+        return state with { Disks = await ReadDisksAsync(members, unread) };
     }
 
     async Task<T?> TryAsync<T>(string what, Func<Task<T>> read, Dictionary<string, string> unread)
@@ -89,11 +89,11 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         return default;
     }
 
-    async Task<DiskIndex?> ReadDisksAsync(Dictionary<string, string> unread)
+    async Task<DiskIndex?> ReadDisksAsync(IReadOnlyList<HostReply> members, Dictionary<string, string> unread)
     {
         try
         {
-            return await volumes.ReadAsync();
+            return await volumes.ReadAsync(members);
         }
         catch (TimeoutException)
         {

@@ -120,6 +120,7 @@ static class NodeProblems
 
     static string? TitleOf(WarningReply warning, HostReport report) => (warning.Code, report.Status.Space?.Level) switch
     {
+        (ProblemCode.GuestPaused, _) when warning.State == GuestStates.Panicked => $"guest '{warning.Guest}' has panicked",
         (ProblemCode.GuestPaused, _) => $"guest '{warning.Guest}' is paused",
         (ProblemCode.GuestInterrupted, _) when warning.State == GuestStates.Restarting => $"guest '{warning.Guest}' is being restarted",
         (ProblemCode.GuestInterrupted, _) when warning.State == GuestStates.Interrupted => $"guest '{warning.Guest}' is down",

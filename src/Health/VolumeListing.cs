@@ -19,9 +19,9 @@ sealed class VolumeListing(IPoolSource pool, TimeProvider clock, TimeSpan lasts)
     public DiskIndex? Last => last?.Disks;
 
     /// <exception cref="TimeoutException">The first listing is not complete yet, or a later one is stuck.</exception>
-    public async Task<DiskIndex> ReadAsync()
+    public async Task<DiskIndex> ReadAsync(params IEnumerable<HostReply> hosts)
     {
-        if (last is { } known && IsCurrent(known))
+        if (last is { } known && IsCurrent(known, hosts))
         {
             return known.Disks;
         }
@@ -35,10 +35,12 @@ sealed class VolumeListing(IPoolSource pool, TimeProvider clock, TimeSpan lasts)
         }
     }
 
-    bool IsCurrent(Result result)
+    bool IsCurrent(Result result, IEnumerable<HostReply> hosts)
     {
         var age = clock.GetElapsedTime(result.ReadAt);
-        return age < lasts || age < result.Took * Share;
+        // The guests of a fenced host restart elsewhere within seconds.
+        var isChanging = hosts.Any(host => host.Fenced == true && result.Disks.ActiveOn(host.HostId) is not []);
+        return age < lasts && !isChanging || age < result.Took * Share;
     }
 
     async Task<DiskIndex> ListAsync()

@@ -8,6 +8,9 @@ interface IGuestDefinitions
 {
     Task<IReadOnlyList<DefinitionReply>> ListAsync();
 
+    /// <summary>For users. A record that cannot be read does not fail this list, but its guest's state is unknown.</summary>
+    Task<IReadOnlyList<DefinitionReply>> ShowAsync() => ListAsync();
+
     Task<DefinitionStepReply> StepAsync(DefinitionStep step);
 
     Task<RecordStepReply> StepAsync(string guest, RecordStep step);

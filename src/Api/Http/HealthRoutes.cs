@@ -12,9 +12,11 @@ static class HealthRoutes
         var survey = new HealthSurvey(source, TimeProvider.System);
         app.MapGet("/v1/definitions", Role.Viewer, async (bool? all) =>
         {
-            var state = all == true ? await survey.ReadAsync() : null;
-            var records = await source.DefinitionsAsync();
-            return state is null ? records : GuestVerdict.AllOf(state with { Records = records });
+            if (all != true)
+            {
+                return node.Definitions is { } stored ? await stored.ListAsync() : [];
+            }
+            return GuestVerdict.AllOf(await survey.ReadAsync() with { Records = await source.DefinitionsAsync() });
         });
         app.MapGet("/v1/health", Role.Viewer, async (ushort? limitMilliseconds) => ProblemList.Of(
             limitMilliseconds is { } limit ? await survey.ReadAsync(TimeSpan.FromMilliseconds(limit)) : await survey.ReadAsync()));

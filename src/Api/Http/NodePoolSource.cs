@@ -17,7 +17,7 @@ sealed class NodePoolSource(INodeService node, IOtherHosts? others, IDiskService
     public Task<IReadOnlyList<PoolEvent>> EventsAsync(EventsRequest request) => node.AskAsync(request);
 
     public async Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync() =>
-        node.Definitions is { } records ? await records.ListAsync() : [];
+        node.Definitions is { } records ? await records.ShowAsync() : [];
 
     public async Task<HostLoadReply?> LoadAsync(HostReply? host)
     {

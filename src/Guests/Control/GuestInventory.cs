@@ -16,9 +16,20 @@ sealed class GuestInventory(
     /// <summary>Less than other hosts wait for this one's answer.</summary>
     static readonly TimeSpan RecordsTimeout = TimeSpan.FromSeconds(3);
 
-    public async Task<IReadOnlyList<DefinitionReply>> ListAsync()
+    /// <inheritdoc cref="IGuestDefinitions.ShowAsync"/>
+    public async Task<IReadOnlyList<DefinitionReply>> ShowAsync()
     {
-        if (await store.ReadAllAsync(await host.Volumes.ReadAsync()) is not [_, ..] guests)
+        List<DefinitionReply> unread = [];
+        var guests = await ListAsync((volume, failed) => unread.Add(new RegisteredGuest(volume, null).Describe() with
+        {
+            Standing = GuestStates.Unknown, Reason = $"its record cannot be read: {failed.Message}",
+        }));
+        return [.. guests, .. unread];
+    }
+
+    public async Task<IReadOnlyList<DefinitionReply>> ListAsync(Action<VolumeInfo, Exception>? skip = null)
+    {
+        if (await store.ReadAllAsync(await host.Volumes.ReadAsync(), skip) is not [_, ..] guests)
         {
             return [];
         }

@@ -80,6 +80,8 @@ sealed partial class GuestDefinitions : IGuestDefinitions
 
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() => inventory.ListAsync();
 
+    public Task<IReadOnlyList<DefinitionReply>> ShowAsync() => inventory.ShowAsync();
+
     /// <summary>Queries no other domain, so that one that hangs does not delay the guests that are not registered.</summary>
     public bool MayBeRegistered(DomainXml domain, IEnumerable<VolumeInfo> all) => PortableXml.RevisionOf(domain) is not null
         || DefinitionStore.In(all).Any(volume => volume.Slot.Guest() == domain.Uuid) || folder.Published.Contains(domain.Name);

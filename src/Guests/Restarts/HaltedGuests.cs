@@ -27,14 +27,13 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
         foreach (var warning in now.Where(one => one.Guest is not null)
             .ExceptBy(Warnings.Select(one => (one.Guest, one.Cause)), one => (one.Guest, one.Cause)))
         {
-            var (kind, what) = warning.State is null
-                ? (EventKind.Paused, "makes no progress") : (EventKind.GuestState, "is not known to run");
-            Note(kind, warning.Guest, $"{what}: {warning.Cause}");
+            var isPaused = warning.Code == ProblemCode.GuestPaused;
+            Note(warning, EventKind.Paused, $"{(isPaused ? "makes no progress" : "is not known to run")}: {warning.Cause}");
         }
         var running = watches.Where(one => one.Watch.State is { Connected: true, RunStatus: "running" }).Select(one => one.Asked.Name);
         foreach (var ended in Warnings.IntersectBy(running.Except(now.Select(one => one.Guest)), one => one.Guest))
         {
-            Note(ended.State is null ? EventKind.Resumed : EventKind.GuestState, ended.Guest, $"is running on '{Self}'");
+            Note(ended, EventKind.Resumed, $"is running on '{Self}'");
         }
         Warnings = now;
         return Task.CompletedTask;
@@ -88,6 +87,7 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
             return new(WarningReply.Bad, $"guest '{name}' makes no progress, because {why}. {RemedyOf(name, uuid, state.RunStatus)}")
             {
                 Code = ProblemCode.GuestPaused, Guest = name, Cause = why,
+                State = state.RunStatus == "guest-panicked" ? GuestStates.Panicked : null,
             };
         }
         if (uuid is null || folder.IsStarting(name) && host.Clock.GetElapsedTime(since) < 2 * Limit)
@@ -117,6 +117,9 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
         return mayResume ? $"Resume it with 'spm guest start {word} --on {Shell.Word(Self)}'" : RestartAdvice(word);
     }
 
-    void Note(string kind, string? guest, string what) =>
-        host.Node().History.Note(PoolEvent.Of(kind, $"guest '{guest}' {what}") with { Guest = guest });
+    void Note(WarningReply warning, string kindOfPause, string what)
+    {
+        var kind = warning.Code == ProblemCode.GuestPaused ? kindOfPause : EventKind.GuestState;
+        host.Node().History.Note(PoolEvent.Of(kind, $"guest '{warning.Guest}' {what}") with { Guest = warning.Guest });
+    }
 }

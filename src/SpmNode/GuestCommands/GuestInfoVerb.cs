@@ -29,7 +29,7 @@ static class GuestInfoVerb
         var guest = info.Guest;
         return
         [
-            ("guest", guest.Name), ("state", guest.Verdict?.State ?? guest.State), ("reason", guest.Reason),
+            ("guest", guest.Name), ("state", guest.State), ("reason", guest.Reason),
             ("complete with", guest.Unfinished), ("wanted", guest.Wanted), ("host", guest.Host), ("taken from", guest.Home),
             ("memory", guest.MemoryBytes is { } bytes ? SizeText.Format(bytes) : null),
             ("restart", guest.Restart == true ? "on" : "off"), ("autostart", guest.Autostart == true ? "on" : "off"),

@@ -22,7 +22,8 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         var drives = await Task.WhenAll(guest.Record.Drives.Select(drive => DescribeAsync(drive, pool, list)));
         var snapshots = list.All(pool).ConvertAll(snapshot => snapshot.Describe());
         var verdict = (await judged).FirstOrDefault(one => one.Uuid == guest.Reply.Uuid)?.Verdict;
-        return new(guest.Reply with { Verdict = verdict, Reason = verdict?.Reason }, drives, snapshots, await unfit);
+        var reply = guest.Reply with { State = verdict?.State ?? guest.Reply.State, Reason = verdict?.Reason, Verdict = verdict };
+        return new(reply, drives, snapshots, await unfit);
     }
 
     async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, GuestSnapshotList list)

@@ -187,6 +187,18 @@ public sealed class HealthWatchTests
         Assert.Equal(10, pool.VolumeListings);
     }
 
+    [Fact]
+    public async Task A_fenced_host_is_not_announced_with_the_disks_that_have_left_it()
+    {
+        (pool[2].State, pool[2].Answers, pool[2].IsFenced) = ("fail", false, true);
+        await PassAsync(15);
+        pool.Guests[0].HostId = 1;
+        await PassAsync(120);
+
+        Assert.Equal(["h1: host-lost warning"], announced);
+        Assert.Equal("warning: 'h2' is lost", Assert.Single(pool.Events).Text);
+    }
+
     async Task PassAsync(int seconds)
     {
         for (var passed = 0; passed < seconds; passed += 15)

@@ -80,6 +80,9 @@ public sealed class RestartTests
         Assert.Equal(["host1"], model.RunsOn);
         Assert.Contains("guest 'web' would not be restarted", Assert.Single(Failures()).Text);
 
+        var shown = model.Await(model.Other, node => node.Definitions!.ShowAsync());
+        Assert.Equal([("vm", null), ("web", GuestStates.Unknown)], shown.Select(guest => (guest.Name, guest.Standing)));
+
         model.Pass(900);
         Assert.Single(Failures());
         Assert.Single(model.Other.ServiceLog, line => line.Contains("'restarting guests'", StringComparison.Ordinal));

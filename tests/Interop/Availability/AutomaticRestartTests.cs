@@ -42,6 +42,14 @@ public sealed class AutomaticRestartTests
         await b.DoAsync(ManualSection.Script(Guide, "Order and hosts").Replace("db", "plain").Replace("host1,host2", "hosta,hostb"));
         await b.DoAsync("spm guest stop plain --force");
         Assert.Matches(@"plain +stopped +hosta +\S+ +off +1 +hosta,hostb", await b.DoAsync("spm guest list --all"));
+        await a.DoAsync("""
+            virsh dumpxml plain | sed 's,<on_crash>.*,<on_crash>preserve</on_crash>,; s,</devices>,<panic model="isa"/>&,' >/run/plain.xml
+            spm guest register plain --file /run/plain.xml
+            spm guest start plain
+            virsh qemu-monitor-command plain --hmp 'o /b 0x505 1'
+            """);
+        await b.UntilAsync("spm guest list --all | grep 'plain *panicked *hosta'");
+        await a.RefusedAsync("spm guest start plain", "its kernel has panicked");
         await guest.VerifyAsync(a, stops: 4);
     }
 
