@@ -4,7 +4,7 @@ namespace OvirtSpm.Health;
 sealed class DiskIndex
 {
     readonly Dictionary<string, VolumeReply> byVolume;
-    readonly ILookup<int?, string> byHost;
+    readonly ILookup<int?, VolumeReply> byHost;
 
     public DiskIndex(IReadOnlyList<VolumeReply> volumes)
     {
@@ -13,8 +13,8 @@ sealed class DiskIndex
         byVolume = Tops.ToDictionary(top => top.Volume);
         Tops.ToList().ForEach(top => byVolume.TryAdd(top.DiskId, top));
         byHost = Tops.Where(top => top.Role != "template")
-            .SelectMany(top => ActiveHost.Of(top), (top, user) => (user.HostId, Name: NameOf(top)))
-            .ToLookup(one => one.HostId, one => one.Name);
+            .SelectMany(top => ActiveHost.Of(top), (top, user) => (user.HostId, Top: top))
+            .ToLookup(one => one.HostId, one => one.Top);
     }
 
     public VolumeNames Names { get; }
@@ -28,5 +28,11 @@ sealed class DiskIndex
     public VolumeReply? Find(string volume) => byVolume.GetValueOrDefault(volume);
 
     /// <summary>The names of the disks that are active on a host.</summary>
-    public List<string> ActiveOn(int hostId) => [.. byHost[hostId].Distinct()];
+    /// <param name="reports">They are newer than the listing, and may show that another host has taken a disk over since.</param>
+    public List<string> ActiveOn(int hostId, IEnumerable<HostReport>? reports = null)
+    {
+        var taken = (reports ?? []).SelectMany(report => report.Status.Active.Where(active => !active.ReadOnly)
+            .Select(active => Find(active.Volume)).Except(byHost[report.Status.HostId]));
+        return [.. byHost[hostId].Except(taken).OfType<VolumeReply>().Select(NameOf).Distinct()];
+    }
 }

@@ -22,7 +22,7 @@ sealed class GuestActions(PoolState pool)
         var task = tasks.Find(one => one.Volume == guest.Name || one.Guest?.Name == guest.Name || tops.Exists(top => IsOn(one, top)));
         var busy = noSpm ?? held ?? (task is null ? null : $"A task is running on it: {TaskList.KindOf(task)}.");
         List<ActionReply> actions = [];
-        if (unregistered is null && (!isActive || state == GuestStates.Paused))
+        if (unregistered is null && (!isActive || state is GuestStates.Paused or GuestStates.Stopping))
         {
             actions.Add(new("start", blocked ?? held));
         }

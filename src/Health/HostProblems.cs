@@ -52,7 +52,7 @@ static class HostProblems
         var (title, word) = ($"'{host.Name}' is lost", Shell.Word(host.Name));
         var sign = host.State == "free" ? "its node was stopped, and it no longer answers" : "it no longer renews its host id";
         var opening = $"{title}: {(host.Fenced == true ? "it was fenced or found off" : sign)}";
-        if (pool.Disks?.ActiveOn(host.HostId) is not [_, ..] disks)
+        if (pool.Disks?.ActiveOn(host.HostId, pool.Reports) is not [_, ..] disks)
         {
             return new(ProblemCode.HostLost, Severity.Warning, title,
                 $"{opening}. Boot it, or start its node. If it is gone for good, run 'spm host forget {word}'", $"spm host forget {word}");

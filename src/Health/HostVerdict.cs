@@ -17,7 +17,7 @@ static class HostVerdict
 
     static VerdictReply StateOf(PoolState pool, HostReply host)
     {
-        var hasDisks = pool.Disks?.ActiveOn(host.HostId) is [_, ..];
+        var hasDisks = pool.Disks?.ActiveOn(host.HostId, pool.ConditionOf(host) == HostCondition.Lost ? pool.Reports : null) is [_, ..];
         var (disks, loss) = hasDisks ? ("it still has disks in use", Severity.Critical) : (null, Severity.Warning);
         var report = pool.AnswerOf(host)?.Report;
         var isLate = host.SinceSeconds > LeaseTiming.LateAfter(TimeSpan.FromSeconds(pool.Own.Status.IoTimeoutSeconds)).TotalSeconds;

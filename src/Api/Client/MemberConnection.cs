@@ -22,9 +22,15 @@ static class MemberConnection
         ConnectCallback = (asked, stop) => ConnectAsync(members, isOpen, asked.InitialRequestMessage.RequestUri, asked.DnsEndPoint, stop),
     };
 
-    internal static string WhyNoKey(IMembers members, DnsEndPoint host) => members.IsRejoining(host.Host, host.Port)
-        ? "that host is still joining the pool"
-        : "that host offers no TLS: it is still joining, or is behind a proxy, which needs --insecure-listen";
+    internal static string WhyNoKey(IMembers members, DnsEndPoint host)
+    {
+        if (members.IsRejoining(host.Host, host.Port))
+        {
+            return "that host is still joining the pool";
+        }
+        return members.WithExpired.SpeaksTls(host.Host, host.Port) ? "that host's lease has expired"
+            : "that host offers no TLS: it is still joining, or is behind a proxy, which needs --insecure-listen";
+    }
 
     static bool IsExpectedHost(IMembers members, DnsEndPoint host, X509Certificate2? certificate)
     {

@@ -75,26 +75,45 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
 
     async Task ReadAsync()
     {
-        _ = RepeatAsync("this node", () => OwnInterval, () => Task.CompletedTask);
-        _ = RepeatAsync(Events, () => RecordsInterval, ReadEventsAsync);
-        _ = RepeatAsync(Volumes, () => volumesPause, ReadVolumesAsync);
+        _ = RepeatAsync("this node", OwnInterval, () => Task.CompletedTask);
+        _ = RepeatAsync(Events, RecordsInterval, ReadEventsAsync);
+        _ = RepeatVolumesAsync();
         // The other hosts' addresses are in their records.
         var first = TryAsync(Hosts, ReadHostsAsync);
         await WaitAsync(first, ReadTimeout);
-        _ = RepeatAsync(Spm, () => LeaderInterval, () => AskAsync(host => host.Role == "spm"));
-        _ = RepeatAsync(Others, () => OthersInterval, () => AskAsync(host => host.Role != "spm"));
+        _ = RepeatAsync(Spm, LeaderInterval, () => AskAsync(host => host.Role == "spm"));
+        _ = RepeatAsync(Others, OthersInterval, () => AskAsync(host => host.Role != "spm"));
         await first;
         await PauseAsync(RecordsInterval);
-        await RepeatAsync(Hosts, () => RecordsInterval, ReadHostsAsync);
+        await RepeatAsync(Hosts, RecordsInterval, ReadHostsAsync);
     }
 
-    async Task RepeatAsync(string what, Func<TimeSpan> pace, Func<Task> read)
+    async Task RepeatAsync(string what, TimeSpan pause, Func<Task> read)
     {
         while (!ended.IsCancellationRequested)
         {
             await TryAsync(what, read);
-            await PauseAsync(pace());
+            await PauseAsync(pause);
         }
+    }
+
+    /// <summary>The guests' records are read with the volumes, so a start or a stop on any host ends the pause early.</summary>
+    async Task RepeatVolumesAsync()
+    {
+        while (!ended.IsCancellationRequested)
+        {
+            var before = Watched();
+            await TryAsync(Volumes, ReadVolumesAsync);
+            var listedAt = clock.GetTimestamp();
+            do
+            {
+                await PauseAsync(VolumesInterval);
+            }
+            while (!ended.IsCancellationRequested && clock.GetElapsedTime(listedAt) < volumesPause && before.SetEquals(Watched()));
+        }
+
+        HashSet<string> Watched() =>
+            [.. answers.SelectMany(answer => answer.Value.Report?.Guests ?? [], (answer, guest) => $"{answer.Key}/{guest.Name}")];
     }
 
     async Task PauseAsync(TimeSpan time) =>
@@ -143,15 +162,15 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
                 return;
             }
             var own = pool.Own();
-            var running = hosts.Where(host => host.MayAnswer()).Select(host => host.HostId);
+            answers[own.Status.HostId] = new HostAnswer(own, null);
+            var running = hosts.Where(host => host.MayAnswer()).Select(host => host.HostId).Append(own.Status.HostId);
             var answered = answers.IntersectBy(running, one => one.Key).ToDictionary();
-            answered[own.Status.HostId] = new HostAnswer(own, null);
             var state = new PoolState(own, hosts, answered, clock.GetUtcNow())
             {
                 Disks = disks, Records = records, Unread = troubles.ToDictionary(),
             };
             Rows.Put("history", space.Samples);
-            PoolPicture.Draw(Rows, state, lost.Update(state), loads);
+            PoolPicture.Draw(Rows, state with { Lost = lost.Update(state) }, loads);
             drawnAt = clock.GetTimestamp();
         }
     }
@@ -197,7 +216,6 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
             var volumes = await OfLunAsync(Volumes, ListVolumesAsync());
             var registered = await OfLunAsync(Volumes, pool.DefinitionsAsync());
             (records, disks) = (registered, new DiskIndex(volumes));
-            Rows.Put("registered", registered.Select(guest => ($"{guest.Uuid}", (object)guest)));
             Rows.Put("volumes", DiskSummary.Of(volumes).Select(disk => (disk.Top.Volume, (object)VolumeRow.Of(disk))));
         }
         finally

@@ -8,40 +8,29 @@ static class PoolPicture
 {
     const int ShownFinishedTasks = 20;
 
-    /// <param name="lost">The last reports of the hosts that do not answer.</param>
-    public static void Draw(LiveRows rows, PoolState pool, List<HostReport> lost, IReadOnlyDictionary<int, HostLoadReply?> loads)
+    public static void Draw(LiveRows rows, PoolState pool, IReadOnlyDictionary<int, HostLoadReply?> loads)
     {
         var (own, hosts) = (pool.Own.Status, pool.Hosts);
         var reports = pool.Reports.OrderBy(report => report.Status.HostId).ToList();
-        var space = reports.Find(report => report.Status.Role == HostReport.Leading)?.Status.Space;
+        // The last answer of a former SPM may be a few seconds old.
+        var spm = reports.Where(report => report.Leads).MaxBy(report => report.Status.Epoch)?.Status;
         rows.Put("health", ProblemList.Of(pool));
         rows.Put("hosts", hosts.Where(host => OfflineHostIds.IsListed(host) && !HostRemoval.IsHolder(host.Name)).Select(host =>
             ($"{host.HostId}", (object)HostRow.Of(host, pool, loads.GetValueOrDefault(host.HostId)))));
-        rows.Put("guests", reports.SelectMany(report => Guests(report, null, pool.Names))
-            .Concat(lost.SelectMany(report => Guests(report, "unknown", pool.Names))));
         if (pool.Disks is not null)
         {
-            rows.Put("verdicts", GuestVerdict.AllOf(pool with { Lost = lost }).Select(guest =>
+            rows.Put("guests", GuestVerdict.AllOf(pool).Select(guest =>
                 (guest.Unregistered == true ? $"{guest.Host}/{guest.Name}" : $"{guest.Uuid}", (object)guest)));
         }
         rows.Put("disks", Disks(reports));
         rows.Put("latency", LatencyRow.Of(reports.SelectMany(report => report.Guests)));
         rows.Put("tasks", Tasks(reports, pool.Names));
         rows.Put("backups", Backups(reports));
-        rows.Put("space", space is null ? []
+        rows.Put("space", spm?.Space is not { } space ? []
             : [("", space with { BytesPerSecond = Rounded(space.BytesPerSecond), SecondsToFull = Rounded(space.SecondsToFull) })]);
         // The page shows nothing before it has this row, so it comes last.
-        rows.Put("node", new NodeRow(own.Domain, own.Name, own.Role, own.Kind, IsCurrent: pool.Unread.Count == 0));
+        rows.Put("node", new NodeRow(own.Domain, own.Name, spm?.Name, own.Kind, IsCurrent: pool.Unread.Count == 0));
     }
-
-    /// <param name="state">Replaces the state that the host has reported.</param>
-    static IEnumerable<(string, object)> Guests(HostReport report, string? state, VolumeNames names) => report.Guests.Select(guest =>
-    {
-        List<GuestDiskRow> disks = [.. guest.Disks.Select(disk => new GuestDiskRow(disk.Volume, disk.State, CauseOf(disk, names)))];
-        var isLibvirt = guest.Qmp.StartsWith("libvirt:", StringComparison.Ordinal);
-        var row = new GuestRow(guest.Name, report.Status.Name, state ?? guest.State, guest.Why, guest.StorageError, disks, isLibvirt);
-        return ($"{report.Status.HostId}/{guest.Name}", (object)row);
-    });
 
     static List<TaskRow> Tasks(List<HostReport> reports, VolumeNames names)
     {
@@ -57,9 +46,6 @@ static class PoolPicture
     static IEnumerable<(string, object)> Backups(List<HostReport> reports) => reports.SelectMany(report => report.Backups)
         .OrderBy(age => age.NeverSucceeded == true).ThenByDescending(age => age.Since).DistinctBy(age => age.Disk)
         .Select(age => (BackupRow.KeyOf(age.Disk), (object)new BackupRow(age.Since, age.NeverSucceeded)));
-
-    static string? CauseOf(GuestDiskReply disk, VolumeNames names) =>
-        disk.Why is { } why ? names.Apply(ExtendCause.Of(why, disk.Volume)) : null;
 
     /// <summary>
     /// The current sizes of active disks, from the hosts that serve them. The volume list is read from the LUN less often.
@@ -88,12 +74,7 @@ static class PoolPicture
 }
 
 /// <param name="IsCurrent">False while a reading fails or hangs, so that some rows are old or missing.</param>
-sealed record NodeRow(string Domain, string Name, string Role, string Kind, bool IsCurrent);
-
-sealed record GuestRow(
-    string Name, string Host, string State, string? Why, bool StorageError, IReadOnlyList<GuestDiskRow> Disks, bool IsLibvirt);
-
-sealed record GuestDiskRow(string Volume, string State, string? Why);
+sealed record NodeRow(string Domain, string Name, string? Spm, string Kind, bool IsCurrent);
 
 /// <param name="Held">Writes that wait for space.</param>
 sealed record DiskRow(long? Allocated, long? Held);

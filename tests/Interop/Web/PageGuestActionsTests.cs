@@ -16,7 +16,7 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
         var guest = await CountingGuest.CreateAsync(rack);
         await rack.A.DoAsync("spm backup create --guest vm --auto --to $RACK/backup");
         await rack.A.UntilAsync("curl -fsk https://192.0.2.1:7400/");
-        using var port = new RackPort(rack);
+        using var port = new RackPort(rack, rack.A);
 
         var viewer = await LogInAsync(rack, port, "viewer");
         await Expect(viewer.Row("vm")).ToHaveTextAsync(new Regex(@"^vmrunninghosta\d+ \w+, \d\d:\d\d32 MiB[\d.]+ MiB$"));
@@ -30,6 +30,11 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
         await user.Page.Locator("#ask-choice").SelectOptionAsync("force");
         await user.ConfirmAsync("Stopped vm.");
         await user.ClickAsync("Start guest vm");
+        await user.Page.Locator("#ask-choice").SelectOptionAsync("hostb");
+        await user.ConfirmAsync("vm is running on hostb.");
+        await rack.B.DoAsync("spm guest stop vm --force");
+        await user.ClickAsync("Start guest vm");
+        await user.Page.Locator("#ask-choice").SelectOptionAsync("hosta");
         await user.ConfirmAsync("vm is running on hosta.");
         await guest.RunsOnAsync(rack.A);
         await user.ClickAsync("More guest vm");
@@ -43,14 +48,14 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
         await rack.B.DoAsync("spm guest start vm --on hostb");
         await Expect(user.Row("vm")).ToContainTextAsync("runninghostb");
         await rack.B.PowerAsync("off");
-        await Expect(user.Row("vm").Locator("td.bad")).ToContainTextAsync("hostb");
+        await Expect(user.Row("vm").Locator("td.bad, td.care").First).ToContainTextAsync("hostb");
         await user.IsDisabledAsync(
-            "vm-disk", "Resize", "hostb is lost, and still holds vm-disk. If it is off, confirm under Hosts that it is dead.");
+            "vm-disk", "Resize", "hostb is lost, and still holds vm-disk. Fence that host, or power it off and confirm that it is dead.");
     }
 
     static async Task ManageAsAdminAsync(Rack rack, PageUser user)
     {
-        await user.IsDisabledAsync("guest vm@before", "Revert", "It is running on hosta. Stop it first.");
+        await user.IsDisabledAsync("guest vm@before", "Revert", "It is not off. Stop it first.");
         await user.ChooseAsync("guest vm", "Migrate");
         await Expect(user.Page.Locator("#ask-code")).ToHaveTextAsync("spm guest migrate vm");
         await user.Page.Keyboard.PressAsync("Escape");

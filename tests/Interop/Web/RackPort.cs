@@ -5,26 +5,28 @@ using OvirtSpm.Interop.Availability;
 
 namespace OvirtSpm.Interop.Web;
 
-/// <summary>A port on this machine that leads to the API of a rack's first host, which sees another machine.</summary>
+/// <summary>A port on this machine that leads to the API of a rack's host, which sees another machine.</summary>
 sealed class RackPort : IDisposable
 {
     readonly TcpListener listener = new(IPAddress.Loopback, 0);
 
-    public RackPort(Rack rack)
+    public RackPort(Rack rack, RackHost host)
     {
         listener.Start();
-        _ = AcceptAsync(rack);
+        _ = AcceptAsync(rack, host);
     }
 
-    public string Url => $"https://{listener.LocalEndpoint}/";
+    public string Address => $"{listener.LocalEndpoint}";
+
+    public string Url => $"https://{Address}/";
 
     public void Dispose() => listener.Dispose();
 
-    async Task AcceptAsync(Rack rack)
+    async Task AcceptAsync(Rack rack, RackHost host)
     {
         while (true)
         {
-            _ = RelayAsync(await listener.AcceptTcpClientAsync(), rack.Start("relay", "hosta"));
+            _ = RelayAsync(await listener.AcceptTcpClientAsync(), rack.Start("relay", host.Name));
         }
     }
 

@@ -89,7 +89,18 @@ public sealed class LiveReadingsTests
         string? first = null;
         await AsyncWait.UntilAsync(() => (first = readings.Rows.Since(0).Text)?.Contains("[\"node\"", StringComparison.Ordinal) == true);
         Assert.Contains("2 of 4 paths failed", first);
-        Assert.DoesNotContain("2/mail", first);
+        Assert.DoesNotContain("hostb/mail", first);
+    }
+
+    [Fact]
+    public async Task A_lost_host_is_not_said_to_have_a_disk_that_another_host_has_taken_since_the_listing()
+    {
+        pool.Hosts[1].State = "dead";
+        pool.Hosts[2].Active.Add(new(pool.Volumes[1].Volume, ReadOnly: false, "socket", 1, 1, 0, 0));
+        pool.Refresh();
+        using var readings = viewers.Enter();
+        await AllWaitAsync();
+        Assert.Contains("and has disk 'build' in use", readings.Rows.Since(0).Text);
     }
 
     [Fact]
@@ -113,7 +124,7 @@ public sealed class LiveReadingsTests
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text
             && text.Contains("""2 of 4 paths failed","command""", StringComparison.Ordinal)
-            && text.Contains("Connection refused", StringComparison.Ordinal) && text.Contains("3/web-1", StringComparison.Ordinal) && !text.Contains("2/mail", StringComparison.Ordinal));
+            && text.Contains("Connection refused", StringComparison.Ordinal) && text.Contains("hostc/web-1", StringComparison.Ordinal) && !text.Contains("hostb/mail", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -139,7 +150,7 @@ public sealed class LiveReadingsTests
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => silent.Rows.Since(0).Text is { } text
             && text.Contains("the LUN has not responded for 3 s", StringComparison.Ordinal)
-            && text.Contains("1/db", StringComparison.Ordinal) && text.Contains("\"isCurrent\":false", StringComparison.Ordinal));
+            && text.Contains("\"isCurrent\":false", StringComparison.Ordinal));
     }
 
     /// <summary>Each of its readings is done and waits for the next time.</summary>

@@ -19,8 +19,9 @@ public sealed class PageGuestTests(Chromium chromium) : IClassFixture<Chromium>
         pool.Hosts[1].State = "dead";
         pool.Refresh();
 
-        await Expect(user.Row("mail")).ToContainTextAsync("unknownits host does not answerhostb");
-        await user.IsDisabledAsync("guest mail", "Snapshot", "Its host does not answer.");
+        await Expect(user.Row("mail")).ToContainTextAsync("unknownthe node of 'hostb' does not answerhostb");
+        await user.IsDisabledAsync("guest mail", "Snapshot",
+            "'hostb' is lost, and still has its disks. Fence that host, or power it off and confirm that it is dead.");
     }
 
     [Fact]

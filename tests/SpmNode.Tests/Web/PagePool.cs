@@ -145,7 +145,7 @@ sealed class PagePool : IOtherHosts
 
     StatusReply StatusOf(PageHost host) => new(
         "5d0c1f7e-2f0b-4a3e-8d57-0b8a3f4f2c11", host.Id, host.Name, host.Id == Leader ? "leading" : host.Role, 1, 7, host.Margin, Leader, Leader is { } id ? Hosts[id - 1].Name : null, null, 17,
-        Space.FreeBytes, 10, 60, "device", 162.5, 0, 0, 0, [], [], host.Id == Leader ? Space : null, LeaderSilentSeconds: Silent,
+        Space.FreeBytes, 10, 60, "device", 162.5, 0, 0, 0, host.Active, [], host.Id == Leader ? Space : null, LeaderSilentSeconds: Silent,
         Ranked: host.Warnings.ConvertAll(warning => warning.OrCode(ProblemCode.Node)));
 }
 
@@ -166,6 +166,8 @@ sealed record PageHost(int Id, string Name)
     public List<WarningReply> Warnings { get; } = [];
 
     public List<GuestReply> Guests { get; } = [];
+
+    public List<ActiveVolumeReply> Active { get; } = [];
 
     public List<TaskReply> Tasks { get; } = [];
 

@@ -28,7 +28,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#warnings li").Nth(1))
             .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostb");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteon 'hostb': no watchdog");
-        await Expect(page.Locator("#guests tbody tr").First).ToContainTextAsync("web-1not registeredstorage errora write failedhostc");
+        await Expect(page.Locator("#guests tbody tr").First).ToContainTextAsync("web-1not registeredpausedits storage has failed: a write failedhostc");
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await AsyncWait.UntilAsync(() => Volatile.Read(ref greetings) > 2);
         await Expect(page.Locator("#lost")).ToContainTextAsync("hosta does not answer");
         Assert.Empty(await seen.JsonValueAsync<string[]>());
-        rows = """,["node","",{"domain":"5d0c1f7e","name":"hosta","role":"joining","kind":"block","isCurrent":false}]""";
+        rows = """,["node","",{"domain":"5d0c1f7e","name":"hosta","kind":"block","isCurrent":false}]""";
 
         await Expect(page.Locator("#view tbody tr")).ToHaveCountAsync(0);
         await Expect(page.Locator("#space-part")).ToBeHiddenAsync();
@@ -326,7 +326,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await using var served = await pool.ServeAsync();
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("The node of 'hostb' is stopped");
-        await Expect(page.Locator("#hosts tbody tr").Nth(1)).ToContainTextAsync("hostbSPMnode stopped");
+        await Expect(page.Locator("#hosts tbody tr").Nth(1)).ToContainTextAsync("hostbSPMstoppedit still has disks in use");
     }
 
     [Fact]

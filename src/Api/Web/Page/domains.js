@@ -38,7 +38,8 @@ export async function followDomains(onChange) {
 // A connection to a host that has lost its power stays open for minutes.
 const get = (url, limitMs) => fetch(url, { signal: /** @type {any} */ (AbortSignal).timeout(limitMs) });
 
-const doubted = (guests) => guests.map((guest) => ({ ...guest, state: 'unknown', reason: 'its domain does not answer' }));
+const unknown = { state: 'unknown', severity: 'unknown', reason: 'its domain does not answer', actions: [] };
+const doubted = (guests) => guests.map((guest) => ({ ...guest, verdict: unknown }));
 
 // Unless the last poll is recent, what it has read no longer counts.
 export function doubtDomains() {
@@ -75,11 +76,12 @@ function draw(replies, verdicts) {
 export async function readOtherDomains(withDisks) {
   if (withDisks) disksReadAt = Date.now();
   await Promise.all(otherDomains.map(async ({ name, reply }) => {
-    const read = (route) => reply && get(`/v1/domains/${encodeURIComponent(name)}/${route}`, 5000)
+    const read = (route) => reply && get(`/v1/domains/${encodeURIComponent(name)}/${route}`, 15000)
       .then((response) => (response.ok ? response.json() : null)).catch(() => null);
-    const [guests, volumes] = await Promise.all([read('definitions'), withDisks && read('volumes?staleSizes=true')]);
+    const [guests, volumes] = await Promise.all([read('definitions?all=true'), withDisks && read('volumes?staleSizes=true')]);
     const known = elsewhere.get(name) ?? { guests: [], disks: [] };
-    elsewhere.set(name, { guests: guests ?? doubted(known.guests), disks: volumes ? disksOf(volumes, name) : known.disks });
+    elsewhere.set(name, { guests: guests?.map((guest) => ({ verdict: unknown, ...guest })) ?? doubted(known.guests),
+      disks: volumes ? disksOf(volumes, name) : known.disks });
   }));
   changed();
 }
@@ -97,8 +99,14 @@ function disksOf(volumes, domain) {
 
 export const disksElsewhere = () => [...elsewhere.values()].flatMap(({ disks }) => disks);
 
-// The registered guests of all domains. Those of this domain come last, because they are the freshest.
-export const allRecords = () => [...[...elsewhere.values()].flatMap(({ guests }) => guests), ...pool.registered.values()];
+// The guests of all domains. To this domain, one that has only disks here seems not to be registered.
+export function allGuests() {
+  const others = [...elsewhere.values()].flatMap(({ guests }) => guests).filter((guest) => !guest.unregistered);
+  const names = new Set(others.map(({ name }) => name));
+  const own = [...pool.guests].filter(([, guest]) => !(guest.unregistered && names.has(guest.name)));
+  return [...others.filter(({ uuid }) => !pool.guests.has(uuid)).map((guest) => ({ ...guest, key: guest.uuid })),
+    ...own.map(([key, guest]) => ({ ...guest, key }))];
+}
 
 export function linkTo(domain, search) {
   const link = make('a', '', domain);

@@ -1,59 +1,44 @@
 // The actions on guests and their snapshots, with their dialogs.
 import { confirm } from './ask.js';
-import { allRecords } from './domains.js';
+import { allGuests } from './domains.js';
 import { date, many } from './format.js';
 import { otherUsers } from './jobs.js';
-import { action } from './menu.js';
+import { offered } from './menu.js';
 import { ask, onHost, Refused } from './node.js';
-import { isLocal, may, pool, whyNoSpm, whyOffline } from './pool.js';
-import { progressOf, whyHeld, whyProtected } from './volumes.js';
+import { may, pool } from './pool.js';
+import { whyProtected } from './volumes.js';
 import { checkName, checkTyped, nameOfNow } from './words.js';
 
 const pathOf = (guest, route) => `/definitions/${guest.key}/${route}`;
-const runs = ({ record }) => !record || ['running', 'stopping'].includes(record.state);
 const shellWord = (text) => (/^[\w.@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-const whyUnregistered = (guest) => whyOffline() || (!guest.record && 'It is not registered in the pool.');
-const whyRunning = (guest) => runs(guest) && `It is running on ${guest.host}. Stop it first.`;
-const whyBlocked = ({ record }) => ['moving', 'damaged'].includes(record?.state)
-  && (record.unfinished ? 'Its revert or deletion is not complete.' : `Its record is ${record.state}.`);
-const whyLost = (guest) => guest.disks.map(whyHeld).find(Boolean);
-const whyBusy = (guest) => whyNoSpm() || whyLost(guest) || (guest.task && `A task is running on it: ${progressOf(guest.task)}.`);
 const whyIncomplete = (guest) => guest.lacksDisk && 'One of its disks is in no domain that this host can reach.';
 
-const whyNoHost = () => ![...pool.hosts.values()].some((host) => host.load?.hasLibvirt && !host.maintenance)
-  && 'No host with libvirt is in service.';
-
 export function actionsOfGuest(guest) {
-  if (!may('operator') || isLocal()) return [];
-  const unknown = whyUnregistered(guest), isMarked = guest.record?.restart;
-  const isOff = ['stopped', 'saved'].includes(guest.record?.state) && guest.record.wanted !== 'running';
-  const stuck = whyBusy(guest) || whyBlocked(guest) || whyIncomplete(guest);
-  const lost = guest.state === 'unknown' && 'Its host does not answer.';
+  const offer = (name, label, run, explanation, why) => offered(guest, name, label, () => run(guest), explanation, why);
   return [
-    guest.record && !runs(guest) && action('Start', () => start(guest), 'Start it on its host, or on the one with most free memory',
-      unknown, whyBlocked(guest), whyLost(guest), whyIncomplete(guest), whyNoHost()),
-    !isOff && action('Stop', () => stop(guest), 'Shut it down, and keep it off', unknown, whyBlocked(guest)),
-    action('Snapshot', () => takeSnapshot(guest), 'Keep its current state', lost, stuck,
-      !guest.record && !guest.disks.length && 'It has no disk in this domain.'),
+    ...(may('operator') ? [
+      offer('start', 'Start', start, 'Have it run', whyIncomplete(guest)),
+      offer('stop', 'Stop', stop, 'Shut it down, and keep it off'),
+      offer('snapshot', 'Snapshot', takeSnapshot, 'Keep its current state', whyIncomplete(guest)),
+    ] : []),
     ...(may('admin') ? [
-      action('Clone', () => clone(guest), 'Copy it to a new guest', unknown, stuck, whyRunning(guest)),
-      action(isMarked ? 'Restart off' : 'Restart on', () => mark(guest),
-        `${isMarked ? 'Leave it off' : 'Restart it'} after a crash or a failure of its host`, unknown, whyBlocked(guest)),
-      action('Migrate', () => showMigration(guest), 'Show the command', unknown, !runs(guest) && 'It is not running.'),
-      action('Delete', () => remove(guest), 'Remove it from the pool', unknown, whyBusy(guest), whyRunning(guest)),
+      offer('clone', 'Clone', clone, 'Copy it to a new guest', whyIncomplete(guest)),
+      offer('mark', guest.restart ? 'Restart off' : 'Restart on', mark,
+        `${guest.restart ? 'Leave it off' : 'Restart it'} after a crash or a failure of its host`),
+      offer('migrate', 'Migrate', showMigration, 'Show the command'),
+      offer('delete', 'Delete', remove, 'Remove it from the pool'),
     ] : []),
   ];
 }
 
 export function actionsOfSnapshot(guest, snapshot) {
-  if (!may('operator')) return [];
   return [
-    may('admin') && action('Revert', () => revert(guest, snapshot), 'Return the guest to this state', whyBusy(guest), whyRunning(guest),
+    may('admin') && offered(guest, 'revert', 'Revert', () => revert(guest, snapshot), 'Return the guest to this state',
       snapshot.state === 'incomplete' && 'Some of its disks lack this snapshot.',
       ...guest.disks.filter(({ name }) => snapshot.disks.includes(name)).map(whyProtected)),
-    action('Delete', () => removeSnapshot(guest, snapshot), 'Remove the snapshot, and keep the guest as it is', whyBusy(guest),
-      whyBlocked(guest)),
+    may('operator') && offered(guest, 'delete-snapshot', 'Delete', () => removeSnapshot(guest, snapshot),
+      'Remove the snapshot, and keep the guest as it is'),
   ];
 }
 
@@ -85,13 +70,13 @@ function takeSnapshot(guest) {
   const [first, ...others] = guest.disks.map((disk) => disk.id);
   confirm({
     title: `Take a snapshot of guest ${guest.name}`,
-    text: `It keeps ${guest.record ? 'the disks, the definition, the UEFI variables and the TPM' : 'the disks in this domain'}, but not `
-      + 'the memory. A running guest keeps running.',
+    text: `It keeps ${guest.unregistered ? 'the disks in this domain' : 'the disks, the definition, the UEFI variables and the TPM'}, `
+      + 'but not the memory. A running guest keeps running.',
     yes: 'Take snapshot',
     name: { label: 'Name', value: nameOfNow() },
     call: ({ name, run }) => {
       checkName(name, 'snapshot', guest.disks.flatMap((disk) => disk.snapshots.map((snapshot) => snapshot.name)));
-      if (guest.record) return run('POST', pathOf(guest, 'snapshots'), { name });
+      if (!guest.unregistered) return run('POST', pathOf(guest, 'snapshots'), { name });
       return run('POST', `/disks/${first}/snapshots`, { name, with: others });
     },
     done: () => `Took a snapshot of ${guest.name}.`,
@@ -105,7 +90,7 @@ function clone(guest) {
     yes: 'Clone',
     name: { label: 'Name', value: `${guest.name}-copy` },
     call: ({ name, run }) => {
-      checkName(name, 'guest', allRecords().map((record) => record.name));
+      checkName(name, 'guest', allGuests().filter((one) => !one.unregistered).map((one) => one.name));
       return run('POST', pathOf(guest, 'clones'), { name });
     },
     done: (task) => `Cloned ${guest.name} to ${task.details.guest.name}.`,
@@ -113,7 +98,7 @@ function clone(guest) {
 }
 
 function mark(guest) {
-  const restart = !guest.record.restart;
+  const restart = !guest.restart;
   confirm({
     title: `Turn restarts ${restart ? 'on' : 'off'} for ${guest.name}?`,
     text: 'The pool restarts a marked guest after a crash, or on another host if its own fails.',

@@ -1,9 +1,9 @@
 import { confirm } from './ask.js';
 import { buttons, find, list, make, say } from './dom.js';
 import { count, many, size, span } from './format.js';
-import { action } from './menu.js';
+import { offered } from './menu.js';
 import { ask } from './node.js';
-import { hasVolumes, isLocal, isLost, isStoppedInUse, leader, may, pool, whyNoSpm, whyOffline } from './pool.js';
+import { levels, may, pool } from './pool.js';
 import { matches, searched } from './table.js';
 
 const usual = 5;
@@ -15,13 +15,10 @@ find('hosts-all').addEventListener('click', () => { all = !all; drawHosts(lastGu
 export function drawHosts(guests) {
   lastGuests = guests;
   const counts = new Map();
-  for (const { host } of guests.filter(({ record }) => !record || ['running', 'stopping'].includes(record.state))) {
-    counts.set(host, (counts.get(host) ?? 0) + 1);
-  }
-  const hosts = [...pool.hosts].map(([id, host]) => ({ id, ...host, says: stateOf(host), guests: counts.get(host.name) ?? 0 }))
-    .filter((host) => host.state !== 'free' || isStoppedInUse(host))
+  for (const { host } of guests.filter(({ state }) => state === 'running')) counts.set(host, (counts.get(host) ?? 0) + 1);
+  const hosts = [...pool.hosts].map(([id, host]) => ({ id, ...host, guests: counts.get(host.name) ?? 0 }))
     .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, 'en', { numeric: true }));
-  const found = searched() ? hosts.filter((host) => matches({ names: host.name, state: host.says.text })) : [];
+  const found = searched() ? hosts.filter((host) => matches({ names: host.name, state: host.verdict.state })) : [];
   const usually = all ? hosts : hosts.slice(0, Math.max(usual, hosts.filter((host) => rank(host) < 2).length));
   const shown = found.length ? found : usually;
   list(find('hosts').tBodies[0], shown, (host) => host.id, create, draw);
@@ -29,23 +26,8 @@ export function drawHosts(guests) {
   say(find('hosts-all'), all ? 'Show fewer' : `Show all ${count(hosts.length)} hosts`);
 }
 
-const rank = (host) => host.role === 'spm' ? 0 : host.says.level ? 1 : 2;
-
-function stateOf(host) {
-  if (isStoppedInUse(host)) return { text: 'node stopped', more: 'disks are still in use', level: 'care' };
-  if (host.kind === 'other') return { text: 'another program', level: 'care' };
-  if (host.kind !== 'node') return { text: host.kind === 'left' ? 'left while joining' : 'joining' };
-  if (isLost(host)) return { text: host.state === 'dead' ? 'dead' : 'lost', more: `silent for ${span(host.since ?? 0)}`, level: 'bad' };
-  if (host.silence) return { text: 'does not answer', level: 'care' };
-  if (host.reached === false) return { text: 'unreachable', more: 'over the network', level: 'care' };
-  if (host.since) return { text: 'renewal overdue', more: `last seen ${span(host.since)} ago`, level: 'care' };
-  const more = [host.maintenance && 'maintenance', host.preference && 'preferred as SPM'].filter(Boolean).join(', ');
-  return {
-    text: host.doing === 'draining' ? 'handing over' : host.doing === 'campaigning' ? 'taking over'
-      : host.state === 'unknown' ? 'not seen yet' : 'live',
-    more,
-  };
-}
+const isSpm = (host) => host.name === pool.node.spm;
+const rank = (host) => (isSpm(host) ? 0 : ['ok', 'note'].includes(host.verdict.severity) ? 2 : 1);
 
 function create() {
   const badge = make('span', 'badge', 'SPM');
@@ -59,10 +41,11 @@ function create() {
 function draw(row, host) {
   const [name, state, guests, lease, build, acts] = row.cells;
   say(name.firstChild, host.name);
-  name.lastChild.hidden = host.role !== 'spm' || isLost(host);
-  state.className = host.says.level ?? '';
-  say(state.firstChild, host.says.text);
-  say(state.lastChild, host.says.more ?? '');
+  name.lastChild.hidden = !isSpm(host);
+  state.className = levels[host.verdict.severity];
+  say(state.firstChild, host.verdict.state);
+  say(state.lastChild, [host.verdict.reason, host.since && `last seen ${span(host.since)} ago`, host.maintenance && 'maintenance',
+    host.preference && 'preferred as SPM'].filter(Boolean).join(', '));
   say(guests.firstChild, count(host.guests));
   say(guests.lastChild, host.load?.hasLibvirt ? `${size(Math.max(0, host.load.freeBytes))} of memory free` : '');
   say(lease, host.margin === undefined || !host.lasts ? '–' : `${host.margin} of ${host.lasts} s`);
@@ -73,25 +56,14 @@ function draw(row, host) {
 }
 
 function actionsOf(host) {
-  if (!may('admin') || host.kind !== 'node') return [];
-  // In a directory, the file server releases a dead host's disks.
-  const blocksDisks = hasVolumes(host) && pool.node.kind === 'block';
-  if (host.state === 'dead') {
-    const [label, run] = blocksDisks ? ['Confirm dead', askConfirmDead] : ['Forget', askForget];
-    return [action(label, () => run(host), '', whyNoSpm())];
-  }
-  if (isLost(host) || host.state === 'free' || isLocal()) return [];
-  const isAlone = host.role === 'spm' && [...pool.hosts.values()].every((other) => other.role === 'spm' || whyUnready(other));
-  return [
-    host.role === 'spm' ? action('Hand over', () => askHandOver(null), '', whyNoSpm(), isAlone && 'No other host is ready to take over.')
-      : action('Make SPM', () => askHandOver(host), '', whyNoSpm(), whyUnready(host)),
-    action(host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host), '', whyOffline(), whySilent(host)),
-  ];
+  return !may('admin') ? [] : [
+    offered(host, 'hand-over', 'Hand over', () => askHandOver(null)),
+    offered(host, 'make-spm', 'Make SPM', () => askHandOver(host)),
+    offered(host, 'maintenance', host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host)),
+    offered(host, 'confirm-dead', 'Confirm dead', () => askConfirmDead(host)),
+    offered(host, 'forget', 'Forget', () => askForget(host)),
+  ].filter(Boolean);
 }
-
-const whySilent = (host) => (host.silence || host.kind !== 'node' || !['live', 'unknown'].includes(host.state))
-  && `${host.name} does not answer.`;
-const whyUnready = (host) => whySilent(host) || (host.maintenance && `${host.name} is in maintenance.`);
 
 function askConfirmDead(host) {
   confirm({
@@ -118,7 +90,7 @@ function askForget(host) {
 }
 
 function askHandOver(to) {
-  const now = leader()?.name ?? 'The SPM';
+  const now = pool.node.spm ?? 'The SPM';
   confirm({
     title: to ? `Make ${to.name} the SPM?` : `Hand over from ${now}?`,
     text: `${now} completes its pending requests, then ${to ? to.name : 'the first host that is ready'} takes over. `
@@ -131,7 +103,7 @@ function askHandOver(to) {
 
 function askMaintenance(host) {
   const on = !host.maintenance;
-  const meanwhile = host.role === 'spm' ? 'It stays the SPM until another host is ready to take over.' : 'It will not become the SPM.';
+  const meanwhile = isSpm(host) ? 'It stays the SPM until another host is ready to take over.' : 'It will not become the SPM.';
   confirm({
     title: on ? `Put ${host.name} into maintenance?` : `Take ${host.name} out of maintenance?`,
     text: on ? `${meanwhile} Its guests and volumes stay where they are.` : 'It may become SPM again.',

@@ -1,5 +1,6 @@
 // The buttons of a row, and the menu that lists all its actions.
 import { arm, find, list, make, say } from './dom.js';
+import { whyOffline } from './pool.js';
 
 const box = find('menu');
 let openFor;
@@ -11,6 +12,12 @@ const frequent = ['Start', 'Stop', 'Snapshot', 'Resize', 'Revert', 'New disk', '
 
 // `reasons` are texts, or false where one does not apply. The first text says why the action cannot work now.
 export const action = (label, run, explanation, ...reasons) => ({ label, run, explanation, why: reasons.find(Boolean) });
+
+// An action as the node's verdict on a guest or host offers it; undefined if it does not apply.
+export function offered({ verdict }, name, label, run, explanation, ...reasons) {
+  const found = verdict.actions.find((one) => one.name === name);
+  return found && action(label, run, explanation, whyOffline(), found.whyNot, ...reasons);
+}
 
 // The menu also shows the reasons, which a button can tell only when it is pressed. An open menu follows its row.
 export function buttonsOf(row) {

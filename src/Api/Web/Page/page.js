@@ -15,7 +15,7 @@ import { describeDisks } from './volumes.js';
 /** @type {[() => void, string[]][]} */
 const parts = [
   [drawVerdict, ['view', 'node', 'health', 'hosts', 'guests', 'space']],
-  [drawLists, ['view', 'you', 'node', 'hosts', 'guests', 'registered', 'volumes', 'disks', 'backups', 'tasks']],
+  [drawLists, ['view', 'you', 'node', 'hosts', 'guests', 'volumes', 'disks', 'backups', 'tasks']],
   [drawSpace, ['space']],
   [drawFreeSpace, ['space', 'history']],
   [drawLatency, ['latency']],

@@ -1,12 +1,13 @@
 // The smaller parts of the page.
 import { bar, find, list, make, say } from './dom.js';
-import { otherDomains } from './domains.js';
+import { allGuests, otherDomains } from './domains.js';
 import { many, size, span, time } from './format.js';
-import { fillsUp, leader, mayFill, pool } from './pool.js';
+import { fillsUp, levels, mayFill, pool } from './pool.js';
 import { replaced, withButtons } from './words.js';
 
-// Each severity's label and color, the worst first.
-const severities = { critical: ['Urgent', 'bad'], warning: ['Warning', 'care'], unknown: ['Unknown', 'care'], note: ['Note', 'note'] };
+// Each severity's label, the worst first.
+const severities = { critical: 'Urgent', warning: 'Warning', unknown: 'Unknown', note: 'Note' };
+const liveHosts = () => [...pool.hosts.values()].filter(({ verdict }) => verdict.state === 'live');
 const rank = (problem) => Object.keys(severities).indexOf(problem.severity);
 
 // The problems of this domain, and those of the host's other domains that this one does not have too.
@@ -25,19 +26,18 @@ function headlineOf(problems) {
 
 export function drawVerdict() {
   const problems = allProblems(), counted = problems.filter((problem) => problem.severity !== 'note');
-  const spm = pool.node.role === 'leading' ? pool.node : leader();
-  const hosts = [...pool.hosts.values()].filter((host) => host.state === 'live' && !host.silence).length, run = [...pool.guests.values()].filter((guest) => guest.state === 'running').length;
-  find('verdict').dataset.level = counted.length ? severities[counted[0].severity][1] : 'good';
+  const hosts = liveHosts().length, run = allGuests().filter(({ verdict }) => verdict.state === 'running').length;
+  find('verdict').dataset.level = counted.length ? levels[counted[0].severity] : 'good';
   say(find('headline'), headlineOf(counted));
-  say(find('summary'), [spm && `${spm.name} is the SPM`, `${many(hosts, 'host')} live`, run && `${many(run, 'guest')} running`,
-    pool.space && `${size(pool.space.freeBytes)} free`].filter(Boolean).join(' · '));
+  say(find('summary'), [pool.node.spm && `${pool.node.spm} is the SPM`, hosts && `${many(hosts, 'host')} live`,
+    run && `${many(run, 'guest')} running`, pool.space && `${size(pool.space.freeBytes)} free`].filter(Boolean).join(' · '));
   if (pool.isLive) document.title = `${counted.length ? '⚠ ' : ''}${headlineOf(counted)} – ${pool.node.name}`;
   find('warnings').hidden = !problems.length;
   const create = () => make('li', '', make('b'), make('span', '', make('span'), ' ', make('code')), make('small'));
   list(find('warnings'), problems, (problem) => `${problem.domainName}/${problem.text}`, create, (row, problem) => {
     const [label, { firstChild: text, lastChild: command }, domain] = row.children;
-    row.dataset.level = severities[problem.severity][1];
-    say(label, severities[problem.severity][0]);
+    row.dataset.level = levels[problem.severity];
+    say(label, severities[problem.severity]);
     label.title = problem.code;
     // The buttons here do not act on another domain.
     say(text, problem.domainName ? problem.text : withButtons(problem.text));
@@ -55,7 +55,7 @@ export function showLost(since) {
   say(find('lost-title'), document.hidden ? 'Not updated while hidden' : `${pool.node.name} does not answer`);
   say(find('lost-since'), `The data below is from ${time(since)}. Other hosts serve the same web UI:`);
   document.title = `${document.hidden ? '' : '⚠ '}${find('lost-title').textContent}`;
-  const others = [...pool.hosts.values()].filter((host) => host.url && host.state === 'live' && !host.silence && host.name !== pool.node.name).slice(0, 5);
+  const others = liveHosts().filter((host) => host.url && host.name !== pool.node.name).slice(0, 5);
   find('lost-others').replaceChildren(...others.map((host) => {
     const there = new URL(host.url);
     if (location.protocol === 'https:') there.protocol = 'https:';

@@ -3,7 +3,7 @@ import { otherDomains } from './domains.js';
 import { date, many, percent } from './format.js';
 import * as jobs from './jobs.js';
 import { action } from './menu.js';
-import { isLocal, isLost, isRunning, may, pool, whyNoSpm } from './pool.js';
+import { isLocal, isRunning, may, pool, whyNoSpm } from './pool.js';
 
 // Returns a row for each disk and template. The rows of guests set `guest` and `isWatched`.
 export function describeDisks() {
@@ -49,15 +49,17 @@ function snapshotRow(disk, snapshot) {
   };
 }
 
-export const whyBusy = (disk) => whyNoSpm() || whyHeld(disk)
+const whyBusy = (disk) => whyNoSpm() || whyHeld(disk)
   || (disk.task && `A task is running on ${disk.name}: ${progressOf(disk.task)}.`) || (!disk.isReady && `${disk.name} is ${disk.state}.`);
 
-const lostUser = (disk) => disk.on?.length && [...pool.hosts.values()].find((host) => isLost(host) && disk.on.includes(host.name));
+const lostUser = (disk) => disk.on.length
+  && [...pool.hosts.values()].find(({ name, verdict }) => ['lost', 'fenced', 'dead'].includes(verdict.state) && disk.on.includes(name));
 
 // A fence releases a lost host's disks, and so does a file server.
-export function whyHeld(disk) {
+function whyHeld(disk) {
   const host = pool.node.kind === 'block' && lostUser(disk);
-  return host && !host.fenced && `${host.name} is lost, and still holds ${disk.name}. If it is off, confirm under Hosts that it is dead.`;
+  return host && !host.fenced
+    && `${host.name} is lost, and still holds ${disk.name}. Fence that host, or power it off and confirm that it is dead.`;
 }
 
 export const whyProtected = (disk) => disk.protected && `${disk.name} is protected.`;

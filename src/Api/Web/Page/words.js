@@ -23,7 +23,7 @@ function nameOf(uuid) {
     const snapshot = disk.snapshots?.find((one) => one.uuid === uuid);
     if (snapshot) return `snapshot '${snapshot.name}'`;
   }
-  return pool.registered.has(uuid) ? `guest '${pool.registered.get(uuid).name}'` : 'a disk';
+  return pool.guests.has(uuid) ? `guest '${pool.guests.get(uuid).name}'` : 'a disk';
 }
 
 // A command that stays keeps its UUIDs.
