@@ -223,6 +223,47 @@ tests:
         alertname: SpmHostFenced
         exp_alerts: []
 
+  - name: SpmGuestRestarted fires after a restart
+    interval: 15s
+    input_series:
+      - { series: 'spm_guest_restarts_total{host="hosta",outcome="done"}', values: 0x3 1x40 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmGuestRestarted
+        exp_alerts:
+          - exp_labels: { severity: warning, host: hosta, outcome: done }
+            exp_annotations:
+              summary: hosta has restarted a guest
+              description: >-
+                The guest had crashed, or its host had failed. 'spm events --kind guest-restarted' names it and the cause.
+              runbook: docs/reference/troubleshooting.md#a-guest-was-restarted
+
+  - name: SpmGuestRestarted fires after a restart before the first scrape of a node
+    interval: 15s
+    input_series:
+      - { series: 'spm_guest_restarts_total{host="hosta",outcome="done"}', values: 1x43 }
+      - { series: 'process_start_time_seconds{host="hosta"}', values: 0x43 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmGuestRestarted
+        exp_alerts:
+          - exp_labels: { severity: warning, host: hosta, outcome: done }
+            exp_annotations:
+              summary: hosta has restarted a guest
+              description: >-
+                The guest had crashed, or its host had failed. 'spm events --kind guest-restarted' names it and the cause.
+              runbook: docs/reference/troubleshooting.md#a-guest-was-restarted
+
+  - name: SpmGuestRestarted is silent after a restart of long ago
+    interval: 15s
+    input_series:
+      - { series: 'spm_guest_restarts_total{host="hosta",outcome="done"}', values: 1x43 }
+      - { series: 'process_start_time_seconds{host="hosta"}', values: -86400+0x43 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: SpmGuestRestarted
+        exp_alerts: []
+
   - name: SpmFencingFails fires after a failed attempt
     interval: 15s
     input_series:

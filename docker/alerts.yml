@@ -175,6 +175,18 @@ groups:
             That host's volumes stay blocked, so its guests cannot be restarted. 'spm events' shows the reason.
           runbook: docs/reference/troubleshooting.md#fencing-fails
 
+      # A host may restart a guest before its first scrape, which leaves no increase.
+      - alert: SpmGuestRestarted
+        expr: >-
+          increase(spm_guest_restarts_total{outcome="done"}[1h]) > 0
+          or (spm_guest_restarts_total{outcome="done"} > 0 and ignoring (outcome) time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ or $labels.host $labels.instance }} has restarted a guest"
+          description: >-
+            The guest had crashed, or its host had failed. 'spm events --kind guest-restarted' names it and the cause.
+          runbook: docs/reference/troubleshooting.md#a-guest-was-restarted
+
       - alert: SpmNoWatchdog
         expr: spm_watchdog_unsafe == 1 unless spm_watchdog_timeout_seconds == 0
         for: 15m

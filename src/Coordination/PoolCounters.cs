@@ -73,8 +73,12 @@ sealed class PoolCounters
 
     public void Refused(ExtendVolumeRequest request, Refusal why)
     {
-        Extended(why.Code.ToString().ToLowerInvariant());
-        OnExtendRefused?.Invoke(request, why);
+        // A host greets the SPM, and a starting node warms up, with an extend of the empty UUID.
+        if (request.Volume != $"{Guid.Empty}")
+        {
+            Extended(why.Code.ToString().ToLowerInvariant());
+            OnExtendRefused?.Invoke(request, why);
+        }
     }
 
     public void ReportGroup(VolumeGroup group) => OnGroup?.Invoke(group, Interlocked.Read(ref guestBytes), PromisedBytes);

@@ -62,7 +62,8 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         if (unread.Count == 0 && (ReadsGuests || ProblemList.NeedsRecords(state)))
         {
             // The SPM reports the records that cannot be read.
-            state = state with { Records = await TryAsync("the guests", () => records.Join(pool.DefinitionsAsync), []) ?? [] };
+            var read = await TryAsync("the guests", () => records.Join(pool.DefinitionsAsync), []);
+            state = state with { Records = read ?? [], HasRecords = read is not null };
         }
         if (unread.Count > 0 || !ProblemList.NeedsDisks(state))
         {

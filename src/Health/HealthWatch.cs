@@ -19,7 +19,7 @@ sealed class HealthWatch(
     static readonly TimeSpan IntervalPerHost = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Nobody waits for it, and a new SPM's handshakes for it must not delay the extends.</summary>
-    readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1)) { AtOnce = 4 };
+    readonly HealthSurvey survey = new(pool, clock, volumesLast: TimeSpan.FromMinutes(1)) { AtOnce = 4, ReadsGuests = true };
     readonly Dictionary<string, string> titles = [];
     TimeSpan interval = Interval;
     Announcements announcements = new();
@@ -28,6 +28,9 @@ sealed class HealthWatch(
 
     /// <summary>The last verdict; null while another host reports for the pool.</summary>
     public HealthReply? Last { get; private set; }
+
+    /// <summary>The guests at the last verdict; null also if their records could not be read.</summary>
+    public IReadOnlyList<DefinitionReply>? Guests { get; private set; }
 
     /// <remarks>Storage or a hook may hang, and must not delay the node's exit.</remarks>
     public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
@@ -43,6 +46,7 @@ sealed class HealthWatch(
             return;
         }
         Last = ProblemList.Of(state);
+        Guests = state.HasRecords ? GuestVerdict.AllOf(state) : null;
         interval = TimeSpan.FromTicks(Math.Max(Interval.Ticks, state.Answers.Count * IntervalPerHost.Ticks));
         reportsSince ??= clock.GetTimestamp();
         // Wait until the former reporter's last events have reached the log. Nothing is announced before then.
@@ -113,7 +117,7 @@ sealed class HealthWatch(
 
     void Resign()
     {
-        Last = null;
+        (Last, Guests) = (null, null);
         reportsSince = null;
         hasAdopted = false;
         announcements = new Announcements();

@@ -14,6 +14,8 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>The registered guests. Empty if they were not read.</summary>
     public IReadOnlyList<DefinitionReply> Records { get; init; } = [];
 
+    public bool HasRecords { get; init; }
+
     /// <summary>The last reports of the hosts that do not answer, as far as this node remembers them.</summary>
     public IReadOnlyList<HostReport> Lost { get; init; } = [];
 

@@ -48,6 +48,9 @@ sealed class GuestRestarts
 
     public IEnumerable<WarningReply> Warnings => [.. Halted.Warnings, .. loop.Warnings, .. readiness.Warnings];
 
+    /// <inheritdoc cref="ReadinessWatch.Unrestartable"/>
+    public int? Unrestartable => readiness.Unrestartable;
+
     public Task RunAsync(CancellationToken stop)
     {
         RemoveOwnNotes();

@@ -12,20 +12,23 @@ sealed class ReadinessWatch(LiveHost host, RestartSurvey survey, HostRoom room)
 
     public IReadOnlyList<WarningReply> Warnings { get; private set; } = [];
 
+    /// <summary>The guests that would not be restarted, without the grace for absent hosts; null unless this is the SPM.</summary>
+    public int? Unrestartable { get => host.Leader() is LeaderRoute.Here ? field : null; private set; }
+
     public async Task StepAsync()
     {
-        var ofPool = host.Leader() is LeaderRoute.Here ? await CheckPoolAsync() : [];
+        (var ofPool, Unrestartable) = host.Leader() is LeaderRoute.Here ? await CheckPoolAsync() : ([], null);
         string[] ofHost = room.Rival is { } rival
             ? [$"\"restartGuests\" has no effect on '{host.Membership.Identity.Name}', because {rival}. Remove that setting"] : [];
         var warning = new WarningReply(WarningReply.Care, "") { Code = ProblemCode.RestartUnready };
         Warnings = [.. ofPool.Concat(ofHost).Select(text => warning with { Text = text })];
     }
 
-    async Task<IReadOnlyList<string>> CheckPoolAsync()
+    async Task<(IReadOnlyList<string> Texts, int? Guests)> CheckPoolAsync()
     {
         if (await survey.ReadForReadinessAsync() is not { } site)
         {
-            return [];
+            return ([], 0);
         }
         var now = host.Clock.GetTimestamp();
         absentSince = site.Hosts.Where(member => member.Room is null)
@@ -34,6 +37,6 @@ sealed class ReadinessWatch(LiveHost host, RestartSurvey survey, HostRoom room)
         HostStanding Presumed(HostStanding member) =>
             absentSince.TryGetValue(member.Id, out var since) && host.Clock.GetElapsedTime(since) < Absence
                 ? member with { Presence = Presence.Renewing, Room = new(long.MaxValue / 2) } : member;
-        return [.. RestartReadiness.Of(site with { Hosts = [.. site.Hosts.Select(Presumed)] })];
+        return ([.. RestartReadiness.Of(site with { Hosts = [.. site.Hosts.Select(Presumed)] })], RestartReadiness.Count(site));
     }
 }

@@ -9,20 +9,21 @@ static class RestartReadiness
 {
     public static IEnumerable<string> Of(RestartSite site)
     {
+        foreach (var same in AllOf(site).GroupBy(problem => (problem.Guest.Host, problem.Why), problem => problem.Guest.Name))
+        {
+            yield return $"{Words.Named("guest", [.. same.Order(StringComparer.Ordinal)])} would not be restarted if '{same.Key.Host}' "
+                + $"failed: {same.Key.Why}";
+        }
+    }
+
+    public static int Count(RestartSite site) => AllOf(site).DistinctBy(problem => problem.Guest.Name).Count();
+
+    static IEnumerable<(WantedGuest Guest, string Why)> AllOf(RestartSite site)
+    {
         // A guest that may run only on its own host is not meant to survive that host.
         var movable = site.Guests.Where(guest => guest.Hosts?.Any(name => name != guest.Host) != false);
-        foreach (var guests in movable.GroupBy(guest => guest.Host).OrderBy(one => one.Key, StringComparer.Ordinal))
-        {
-            if (site.Find(guests.Key) is not { Presence: Presence.Renewing } host)
-            {
-                continue;
-            }
-            foreach (var same in ProblemsOf(site, host, guests).GroupBy(problem => problem.Why, problem => problem.Guest.Name))
-            {
-                yield return $"{Words.Named("guest", [.. same.Order(StringComparer.Ordinal)])} would not be restarted if '{host.Name}' "
-                    + $"failed: {same.Key}";
-            }
-        }
+        return movable.GroupBy(guest => guest.Host).OrderBy(one => one.Key, StringComparer.Ordinal)
+            .SelectMany(guests => site.Find(guests.Key) is { Presence: Presence.Renewing } host ? ProblemsOf(site, host, guests) : []);
     }
 
     static IEnumerable<(WantedGuest Guest, string Why)> ProblemsOf(RestartSite site, HostStanding host, IEnumerable<WantedGuest> guests)

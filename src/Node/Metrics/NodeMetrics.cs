@@ -19,7 +19,11 @@ public sealed class NodeMetrics : IDisposable
 
     static readonly double[] Requests = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000];
 
-    readonly Counter<long> messages, refused;
+    /// <summary>The events that count as restarts.</summary>
+    static readonly Dictionary<string, string> RestartOutcomes =
+        new() { [EventKind.GuestRestarted] = "done", [EventKind.RestartFailed] = "failed" };
+
+    readonly Counter<long> messages, refused, restarts;
     volatile Func<NodeReadings>? readings;
 
     public NodeMetrics() : this(new Meter(MeterName))
@@ -67,6 +71,11 @@ public sealed class NodeMetrics : IDisposable
         {
             Events.Add(0, new KeyValuePair<string, object?>("kind", kind));
         }
+        restarts = meter.CreateCounter<long>("spm_guest_restarts_total", null, "Restarts of marked guests on this host, by outcome.");
+        foreach (var outcome in RestartOutcomes.Values)
+        {
+            restarts.Add(0, new KeyValuePair<string, object?>("outcome", outcome));
+        }
         EventsDropped = meter.CreateCounter<long>("spm_events_dropped_total", null,
             "Events that are missing from the pool's event log, or not confirmed to be in it.");
 
@@ -101,11 +110,14 @@ public sealed class NodeMetrics : IDisposable
             + "the SPM lease or a write under it is outstanding.", now => now.WatchdogArmed ? 1 : 0);
         meter.CreateObservableGauge("spm_device_paths", ObservePaths, null,
             "Paths from this host to a multipath device of the domain, by state.");
+        Guests = new GuestMetrics(meter);
         ProblemMetric.Add(meter, () => Health?.Invoke());
         meter.CreateObservableGauge("spm_role", ObserveRole, null, "1 for this node's current role, 0 for the others.");
     }
 
     public Meter Meter { get; }
+
+    public GuestMetrics Guests { get; }
 
     public Histogram<double> LeaseRenewal { get; }
 
@@ -157,7 +169,14 @@ public sealed class NodeMetrics : IDisposable
     /// <param name="outcome"><c>done</c> or a refusal code in lower case. Keep the set small, because each value creates a series.</param>
     public void Extended(string outcome) => Extends.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
-    public void CountEvent(string kind) => Events.Add(1, new KeyValuePair<string, object?>("kind", kind));
+    public void CountEvent(string kind)
+    {
+        Events.Add(1, new KeyValuePair<string, object?>("kind", kind));
+        if (RestartOutcomes.TryGetValue(kind, out var outcome))
+        {
+            restarts.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
+        }
+    }
 
     public void PeerRefused(string why, int count = 1) => refused.Add(count, new KeyValuePair<string, object?>("why", why));
 

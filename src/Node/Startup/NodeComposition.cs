@@ -122,8 +122,10 @@ static class NodeComposition
         var others = new OtherDomains(options.OtherNodes, ThisHost.BootClock);
         var restarts = new RestartHost(
             options.RestartGuests, ThisHost.MemoryBytes, MachineProbe.ProbeAsync, VirshResources.HasAsync, NodeUnit.IsHostStopping);
-        var libvirt = new LibvirtGuests(
-            attachments, disks, poolDisks, saved, new GuestDefinitions(attachments, poolDisks, saved, others, folder, restarts));
+        var definitions = new GuestDefinitions(attachments, poolDisks, saved, others, folder, restarts);
+        var libvirt = new LibvirtGuests(attachments, disks, poolDisks, saved, definitions);
+        common.Metrics.Guests.Load = definitions.Restarts.Room.Load;
+        common.Metrics.Guests.Unrestartable = () => definitions.Restarts.Unrestartable;
         node.BeforeVolumesClose = tasks.PauseJobsAsync;
         node.Halt.OnlyReads = attachments.OnlyReads;
         live.Settled = libvirt.RestoreDefinitionAsync;

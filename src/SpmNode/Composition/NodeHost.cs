@@ -128,6 +128,7 @@ static class NodeHost
         var health = new HealthWatch(
             new NodePoolSource(domain.Service, peers?.Others, disks), domain.Service.History.Note, hooks.RunAsync, ThisHost.BootClock);
         metrics.Health = () => health.Last;
+        metrics.Guests.Verdicts = () => health.Guests;
         PeriodicService[] background =
         [
             .. domain.Background, health.RunAsync, (loops, ended) => service.RunAsync(domain.Service, loops, ended),

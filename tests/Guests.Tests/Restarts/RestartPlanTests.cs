@@ -116,6 +116,7 @@ public sealed class RestartPlanTests
                 "guest 'b' would not be restarted if 'h1' failed: the receiving hosts have too little memory left",
             ],
             RestartReadiness.Of(site));
+        Assert.Equal(3, RestartReadiness.Count(site));
     }
 
     [Fact]

@@ -10,12 +10,8 @@ namespace OvirtSpm.Interop.Live;
 [Trait("suite", "product")]
 public sealed partial class DashboardTests
 {
-    /// <summary>Queries with these parts have a result only while something is wrong, or after minutes.</summary>
-    static readonly string[] rare =
-    [
-        "spm_interim", "spm_domain_up", "spm_events_dropped_total", "ALERTS", "spm_space_full_in_seconds", "spm_device_paths", ") == 0",
-        "absent(",
-    ];
+    /// <summary>Queries with these parts have a result only in a failure, or with libvirt. <c>WatchedFailoverTests</c> has both.</summary>
+    static readonly string[] rare = ["ALERTS", ") == 0", "absent(", "spm_host_free_memory_bytes", "guest_host!="];
 
     [Fact]
     public async Task With_the_scrape_configuration_of_the_manual_every_query_has_named_series_for_each_pool()
@@ -52,10 +48,10 @@ public sealed partial class DashboardTests
             var names = (await QueryAsync(query))
                 .ConvertAll(series => Label().Replace(legend, label => $"{series[label.Groups[1].Value]}"));
             // Both jobs scrape the same nodes, and 'up' has no domain to tell them apart.
-            Assert.True(names.Distinct().Count() == names.Count || query.StartsWith("up{", StringComparison.Ordinal), query);
+            Assert.True(names.Distinct().Count() == names.Count || query.Contains(" up{"), query);
             Assert.DoesNotContain(names, string.IsNullOrWhiteSpace);
             Assert.All(await QueryAsync(query, pools: "spm"), series => Assert.Equal("spm", $"{series["job"]}"));
-            if (query.Contains("$domain"))
+            if (query.Contains("$domain") && !query.Contains(" up{"))
             {
                 Assert.All(await QueryAsync(query, domains: "nas"), series => Assert.Equal("nas", $"{series["domain"]}"));
             }

@@ -29,6 +29,7 @@ public sealed class FirstScrapeTests : IDisposable
     [Theory]
     [InlineData("spm_guest_pauses_total", "reason", "space", "storage")]
     [InlineData("spm_guest_resumes_total", "reason", "space", "storage")]
+    [InlineData("spm_guest_restarts_total", "outcome", "done", "failed")]
     [InlineData("spm_guest_extends_total", "outcome", "extended", "refused")]
     [InlineData("spm_extends_total", "outcome", "conflict", "damaged", "done", "invalid", "nospace", "notfound", "notleader", "outcomeunknown", "outofrange", "unavailable")]
     [InlineData("spm_nbd_errors_total", "error", "Invalid", "Io", "NoMemory", "NoSpace", "NotPermitted", "NotSupported", "Overflow", "ShuttingDown")]

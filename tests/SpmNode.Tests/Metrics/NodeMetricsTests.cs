@@ -1,3 +1,5 @@
+using OvirtSpm.Contracts;
+using OvirtSpm.Coordination;
 using OvirtSpm.Node.Metrics;
 
 namespace OvirtSpm.SpmNode.Tests.Metrics;
@@ -20,6 +22,36 @@ public class NodeMetricsTests
         Assert.Equal(1, ExpositionReader.Read(ofFirst.Read()).Value("spm_commits_total"));
         Assert.Equal(0, ExpositionReader.Read(ofSecond.Read()).Value("spm_commits_total"));
         Assert.Equal(1, ExpositionReader.Read(ofSecond.Read()).Value("spm_extends_total", ("outcome", "done")));
+    }
+
+    [Fact]
+    public void Guests_are_counted_by_their_verdicts_and_not_at_all_while_there_are_none()
+    {
+        using var metrics = new NodeMetrics();
+        using var reader = new MetricsPage(metrics.Meter);
+        static DefinitionReply Guest(string state) => new("vm", Guid.NewGuid(), "v", DefinitionReply.Running, "h1", null, [])
+        {
+            Wanted = DefinitionReply.Running, Verdict = new(state, Severity.Ok),
+        };
+        metrics.Guests.Verdicts = () => [Guest(GuestStates.Paused), Guest(GuestStates.Running), Guest(GuestStates.Paused)];
+
+        var page = ExpositionReader.Read(reader.Read());
+        metrics.Guests.Verdicts = () => null;
+
+        Assert.Equal(2, page.Value("spm_guests", ("state", "paused"), ("guest_host", "h1"), ("wanted", "running")));
+        Assert.DoesNotContain(ExpositionReader.Read(reader.Read()).Samples, sample => sample.Name == "spm_guests");
+    }
+
+    [Fact]
+    public void A_greeting_is_no_failed_extend()
+    {
+        List<string> outcomes = [];
+        var counters = new PoolCounters { OnExtend = outcomes.Add };
+        foreach (var volume in new[] { Guid.Empty, Guid.NewGuid() })
+        {
+            counters.Refused(new(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{volume}" }, Refusal.NotFound("none"));
+        }
+        Assert.Equal(["notfound"], outcomes);
     }
 
     [Fact]

@@ -47,6 +47,9 @@ static partial class NodePage
                 MetadataBytes = 1, MetadataLimitBytes = 2, ProvisionedBytes = 1, CanFill = true, WatchdogTimeoutSeconds = 60,
             };
             metrics.Health = () => Contracts.HealthReply.Of([]);
+            metrics.Guests.Verdicts = () => [];
+            metrics.Guests.Unrestartable = () => 0;
+            metrics.Guests.Load = () => new(0, 0, 1, 0, HasLibvirt: true);
             page.Volumes = () => Metrics.DiskMetricsTests.Chain("db", snapshots: 1);
             return page.Read();
         }
