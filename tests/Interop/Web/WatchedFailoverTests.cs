@@ -30,7 +30,7 @@ public sealed class WatchedFailoverTests(Chromium chromium) : IClassFixture<Chro
         var (pageA, pageB) = (await LogInAsync(portA, token), await LogInAsync(portB, token));
         await prometheus.ShowsAsync("Guests running", 2);
         await b.DoAsync("""
-            virsh qemu-monitor-command plain --hmp 'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend "write 0 100M"'
+            virsh qemu-monitor-command plain --hmp 'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend "write 0 140M"'
             """);
         await prometheus.ShowsAsync(MayLoseHost, 1);
         await prometheus.ShowsAsync(Missing, 0);
