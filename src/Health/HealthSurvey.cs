@@ -12,7 +12,7 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
     readonly SharedRun<Task<IReadOnlyList<DefinitionReply>>> records = new();
     readonly VolumeListing volumes = new(pool, clock, volumesLast);
 
-    public int AtOnce { get; init; } = HostAnswer.AtOnce;
+    public int AtOnce { get; init; } = ManyHosts.AtOnce;
 
     /// <summary>Reads the guests' records also if no problem depends on them.</summary>
     public bool ReadsGuests { get; init; }
@@ -45,7 +45,7 @@ sealed class HealthSurvey(IPoolSource pool, TimeProvider clock, TimeSpan volumes
         var members = await TryAsync("the hosts", () => hosts.Join(pool.HostsAsync), unread) ?? pool.KnownHosts();
         progress.Members = members;
         var self = pool.Own().Status.HostId;
-        await HostAnswer.ForEachAsync(members.Where(host => host.HostId != self), async host =>
+        await ManyHosts.ForEachAsync(members.Where(host => host.HostId != self), async host =>
         {
             if (await HostAnswer.AskAsync(pool, host, clock) is { } answer)
             {

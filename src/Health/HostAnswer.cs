@@ -7,10 +7,6 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
     /// <summary>A host or a LUN that takes longer than this counts as unresponsive.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    public const int AtOnce = 16;
-
-    static readonly TimeSpan PlaceLimit = TimeSpan.FromMilliseconds(500);
-
     /// <summary>How far the host's clock is ahead of this one's, beyond what the duration of the query explains.</summary>
     public TimeSpan ClockAhead { get; init; }
 
@@ -19,25 +15,6 @@ sealed record HostAnswer(HostReport? Report, string? Silence)
 
     /// <summary>The host is silent because it or this host has just joined, and the other does not accept its key yet.</summary>
     public bool IsJoining { get; init; }
-
-    /// <summary>Queries a few hosts at a time. One that is slow to answer gives up its place, so silent ones delay little.</summary>
-    public static async Task ForEachAsync(IEnumerable<HostReply> hosts, Func<HostReply, Task> ask, TimeProvider clock, int atOnce = AtOnce)
-    {
-        List<Task> asked = [], places = [];
-        foreach (var host in hosts)
-        {
-            if (places.Count == atOnce)
-            {
-                places.Remove(await Task.WhenAny(places));
-            }
-            asked.Add(ask(host));
-            places.Add(HoldPlaceAsync(asked[^1]));
-        }
-        await Task.WhenAll(asked);
-
-        async Task HoldPlaceAsync(Task asking) =>
-            await asking.WaitAsync(PlaceLimit, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-    }
 
     /// <returns>Null for a host that is not queried, because it has no running node.</returns>
     public static async Task<HostAnswer?> AskAsync(IPoolSource pool, HostReply host, TimeProvider clock)

@@ -45,8 +45,17 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     {
         if (host is not null)
         {
+            await Toward(host).StatusAsync();
+        }
+        return this;
+    }
+
+    /// <summary>Like <see cref="OnAsync"/>, without the check. The first request then shows whether the host answers.</summary>
+    public NodeClient Toward(string? host)
+    {
+        if (host is not null)
+        {
             calls.TargetHost(host);
-            await StatusAsync();
         }
         return this;
     }
@@ -69,14 +78,8 @@ sealed partial class NodeClient : IPeerNode, IDisposable
         OnAsync(TaskId.Parse(task) is { Owner: TaskOwner.Guest, Host: var host } ? $"{host}" : null);
 
     /// <summary>Like <see cref="AtTaskAsync"/>, without the check, which would fail while the task's node restarts.</summary>
-    public NodeClient TowardTask(string task)
-    {
-        if (TaskId.Parse(task) is { Owner: TaskOwner.Guest, Host: var host })
-        {
-            calls.TargetHost($"{host}");
-        }
-        return this;
-    }
+    public NodeClient TowardTask(string task) =>
+        Toward(TaskId.Parse(task) is { Owner: TaskOwner.Guest, Host: var host } ? $"{host}" : null);
 
     /// <inheritdoc cref="Access.OnBehalfHeader"/>
     public NodeClient For(Caller user)

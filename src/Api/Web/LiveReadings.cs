@@ -184,7 +184,7 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
     Task AskAsync(Func<HostReply, bool> filter)
     {
         var self = pool.Own().Status.HostId;
-        return HostAnswer.ForEachAsync(hosts.Where(host => host.HostId != self && filter(host)), async host =>
+        return ManyHosts.ForEachAsync(hosts.Where(host => host.HostId != self && filter(host)), async host =>
         {
             if (ended.IsCancellationRequested || await HostAnswer.AskAsync(pool, host, clock) is not { } answer)
             {

@@ -3,6 +3,7 @@ using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;
 
@@ -37,7 +38,7 @@ sealed class RestartSurvey(
         }
         var involved = doubtful.SelectMany(guest => guest.Writers ?? []).Concat(doubtful.Select(guest => guest.Host)).ToHashSet();
         var elsewhere = ReadElsewhereAsync();
-        var hosts = Task.WhenAll(site.Hosts.Select(CompleteAsync));
+        var hosts = ManyHosts.AskAsync(site.Hosts, CompleteAsync, host.Clock);
         var asked = await Task.WhenAll(doubtful.GroupBy(guest => guest.Host).Select(same => AskAsync(site.Find(same.Key), same)));
         var answered = asked.SelectMany(some => some).ToList();
         return site with { Hosts = await hosts, Guests = [.. answered.UnionBy(guests, guest => guest.Guest)] };
@@ -66,7 +67,7 @@ sealed class RestartSurvey(
             return null;
         }
         var site = await silence.SiteOfAsync(marked);
-        var hosts = await Task.WhenAll(site.Hosts.Select(WithRoomAsync));
+        var hosts = await ManyHosts.AskAsync(site.Hosts, WithRoomAsync, host.Clock);
         var successor = hosts.FirstOrDefault(member => member.Room?.CanFenceSpm == false);
         var ofSpm = successor is null ? null : $"on '{successor.Name}', {successor.Room!.FenceProblem ?? HostRoom.NoFenceAgent}";
         var used = marked.Select(guest => guest.Host).ToHashSet();

@@ -3,6 +3,7 @@ using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Saves;
 using OvirtSpm.Guests.Store;
+using OvirtSpm.Health;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Runs;
@@ -131,7 +132,7 @@ sealed class StartObstacles(LiveHost host, GuestLocator locator, SavedGuests sav
     async Task<List<Answer>> AskAllAsync(VerifiedDisk disk)
     {
         var others = (await host.Node().HostsAsync()).Where(one => one.HostId != host.Id);
-        return [.. await Task.WhenAll(others.Select(async one => new Answer(one, await TryAskAsync(one, disk.Top.Name))))];
+        return [.. await ManyHosts.AskAsync(others, async one => new Answer(one, await TryAskAsync(one, disk.Top.Name)), host.Clock)];
     }
 
     /// <summary>A host that does not answer is taken to have the TPM if it was the last to write the guest's disk.</summary>

@@ -27,7 +27,7 @@ static class HostListVerb
             var hosts = (await node.HostsAsync()).ToList();
             var groups = parsed.GetValue(json) || parsed.GetValue(all) ? [] : GroupsOf(hosts);
             var shown = hosts.Except(groups.SelectMany(group => group));
-            var loaded = await new HostLoads(CommandContext.Create(), node.Address) { Timeout = LoadTimeout }.AddToAsync(shown);
+            var loaded = await new HostLoads(CommandContext.Create(), node.Address) { Timeout = LoadTimeout }.AddToAsync([.. shown]);
             hosts = [.. loaded.Select(h => h.Load is { HasLibvirt: true } ? h : h with { Load = null })];
             if (parsed.GetValue(json))
             {

@@ -43,7 +43,7 @@ sealed class BackupExpectations(WorkflowContext context)
         List<string> forgotten = [];
         foreach (var host in hosts.Where(host => host is { Kind: "node", Url.Length: > 0 }))
         {
-            if (!PoolHosts.MayAnswer(host))
+            if (!host.MayAnswer())
             {
                 context.WarnOnce($"'{host.Name}' does not run. Repeat the command if it expects these backups after its return");
                 continue;

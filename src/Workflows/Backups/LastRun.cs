@@ -39,7 +39,7 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
     /// <returns>The hosts that have run the guest, each with whether all disks are as it has left them.</returns>
     async Task<Dictionary<string, bool>> RunsAsync(NodeClient node)
     {
-        var hosts = (await node.HostsAsync()).Where(PoolHosts.MayAnswer).Select(host => host.Name).ToList();
+        var hosts = (await node.HostsAsync()).Where(host => host.MayAnswer()).Select(host => host.Name).ToList();
         var domains = disks.ToLookup(disk => disk.Url, disk => disk.Top.Volume);
         List<(string Host, bool IsUnchanged)> runs = [];
         foreach (var inDomain in domains)

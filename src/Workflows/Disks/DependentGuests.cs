@@ -42,7 +42,7 @@ static class DependentGuests
     public static async Task<(List<DefinedGuestReply> Guests, List<string> Unchecked)> InPoolAsync(
         ConnectNode connect, NodeClient node, string disk)
     {
-        var hosts = (await node.HostsAsync()).Where(host => host.Url is { Length: > 0 }).ToLookup(PoolHosts.MayAnswer, host => host.Name);
+        var hosts = (await node.HostsAsync()).Where(host => host.Url is [_, ..]).ToLookup(host => host.MayAnswer(), host => host.Name);
         var silent = hosts[false].ToList();
         var found = await PoolHosts.CollectAsync(
             connect, node.Address, hosts[true], at => at.DefinitionsAsync(disk), (at, _) => silent.Add(at));

@@ -67,7 +67,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         wait = wait < LongestWait ? wait : LongestWait;
         if (!IsOwn(task))
         {
-            return await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).TaskAsync(task, wait));
+            return await ForAsync(caller, async (_, own) => await At(own, task).TaskAsync(task, wait));
         }
         await Task.WhenAny(board.EndOf(task), Task.Delay(wait));
         return WithDetails(board.Find(task) ?? throw Unknown(task));
@@ -75,7 +75,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
 
     public async Task<TaskReply> CancelAsync(Caller caller, string task) => IsOwn(task)
         ? WithDetails(board.Cancel(task) ?? throw Unknown(task))
-        : await ForAsync(caller, async (_, own) => await (await AtAsync(own, task)).CancelTaskAsync(task));
+        : await ForAsync(caller, async (_, own) => await At(own, task).CancelTaskAsync(task));
 
     /// <summary>A name is unique only in its domain, but commands without <c>--domain</c> refuse one that several domains have.</summary>
     async Task<TaskReply> WarnOfNamesakeAsync(Caller caller, TaskReply task, string name)
@@ -111,7 +111,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
 
     bool IsOwn(string task) => TaskId.Parse(task) == new TaskId(TaskOwner.Sequence, HostId);
 
-    static Task<NodeClient> AtAsync(NodeClient own, string task) => own.OnAsync(TaskId.Parse(task).Host?.ToString());
+    static NodeClient At(NodeClient own, string task) => own.Toward(TaskId.Parse(task).Host?.ToString());
 
     static Refusal Unknown(string task) =>
         Refusal.NotFound($"task {task} was not found. A restart of its node interrupts it; repeat the command to complete it.");

@@ -88,19 +88,15 @@ sealed class DomainPair(WorkflowContext context, string from, string to)
     public async Task RelinkAsync(VolumeReply moved)
     {
         await using var target = context.Connect(to);
-        await Task.WhenAll((await target.HostsAsync()).Where(host => host is { Kind: "node", Url.Length: > 0 }).Select(async host =>
+        var hosts = (await target.HostsAsync()).Where(host => host is { Kind: "node", Url.Length: > 0 })
+            .ToDictionary(host => $"{host.HostId}", host => host.Name);
+        var answers = await PoolHosts.AskAsync(
+            context.Connect, to, hosts.Keys, node => node.FollowMoveAsync(new(moved.Volume)), HostTimeout);
+        foreach (var (host, _, failure) in answers.Where(answer => answer.Failure is not null))
         {
-            try
-            {
-                await using var there = context.Connect(to, HostTimeout);
-                await (await there.OnAsync($"{host.HostId}")).FollowMoveAsync(new MovedDiskRequest(moved.Volume));
-            }
-            catch (Refusal failed)
-            {
-                context.Warn($"if a libvirt guest on '{host.Name}' has the disk "
-                    + $"{moved.Alias ?? moved.Volume}, run 'spm guest attach' there: {failed.Message}");
-            }
-        }));
+            context.Warn($"if a libvirt guest on '{hosts[host]}' has the disk {moved.Alias ?? moved.Volume}, run 'spm guest attach' there: "
+                + failure!.Message);
+        }
     }
 
     async Task RequireReleasesAsync()

@@ -23,8 +23,13 @@ sealed class HostLoads(WorkflowContext context, string url)
     }
 
     /// <inheritdoc cref="ReadAsync"/>
-    public async Task<IReadOnlyList<HostReply>> AddToAsync(IEnumerable<HostReply> hosts, Guid? guest = null) => await Task.WhenAll(
-        hosts.Select(async host => PoolHosts.MayAnswer(host) ? host with { Load = await TryAskAsync(host, guest) } : host));
+    public async Task<IReadOnlyList<HostReply>> AddToAsync(IReadOnlyCollection<HostReply> hosts, Guid? guest = null)
+    {
+        var asked = hosts.Where(host => host.MayAnswer()).Select(host => $"{host.HostId}");
+        var answers = await PoolHosts.AskAsync(context.Connect, url, asked, node => node.LoadAsync(guest?.ToString()), Timeout);
+        var loads = answers.ToDictionary(answer => answer.Domain, answer => answer.Value);
+        return [.. hosts.Select(host => host with { Load = loads.GetValueOrDefault($"{host.HostId}") })];
+    }
 
     /// <param name="guest">Null for a guest that is not registered.</param>
     /// <param name="leaves">The host that the guest must leave. Without one, the guest's own host comes first.</param>
@@ -33,7 +38,7 @@ sealed class HostLoads(WorkflowContext context, string url)
     public async Task<List<string>> ChooseAsync(string name, GuestMemory memory, DefinitionReply? guest, string? leaves = null)
     {
         var uuid = guest?.Uuid ?? Guid.Empty;
-        var hosts = (await ReadAsync(guest?.Uuid)).Where(host => PoolHosts.MayAnswer(host) && host.Name != leaves);
+        var hosts = (await ReadAsync(guest?.Uuid)).Where(host => host.MayAnswer() && host.Name != leaves);
         var wanted = new WantedGuest(uuid, name, Guid.Empty, guest?.Host ?? "") { Memory = memory, Hosts = guest?.Hosts };
         var (targets, why) = new Guests.Restarts.Placement([.. hosts.Select(host => StandingOf(host, uuid))], "guests").Place(wanted);
         return why is null ? targets.ConvertAll(host => host.Name)
@@ -64,20 +69,5 @@ sealed class HostLoads(WorkflowContext context, string url)
             return "it is in maintenance mode";
         }
         return NeedsAdmission && load.AdmitsOperator != true ? load.Objection : null;
-    }
-
-    async Task<HostLoadReply?> TryAskAsync(HostReply host, Guid? guest)
-    {
-        async Task<HostLoadReply> AskAsync(NodeClient node) => await (await node.OnAsync($"{host.HostId}")).LoadAsync(guest?.ToString());
-
-        try
-        {
-            await using var node = context.Connect(url, Timeout);
-            return await AskAsync(node).WaitAsync(Timeout);
-        }
-        catch (Exception silent) when (silent is Refusal or TimeoutException)
-        {
-            return null;
-        }
     }
 }

@@ -34,12 +34,14 @@ sealed class OtherDefinitions(WorkflowContext context, string url, string here)
         try
         {
             await using var node = context.Connect(url);
-            var others = (await node.HostsAsync()).Where(host => PoolHosts.MayAnswer(host) && host.Name != here);
-            var answers = await Task.WhenAll(others.Select(async host => (host.Name, Warnings: await PoolHosts.CollectAsync(
-                context.Connect, url, [host.Name], ask, (silent, failed) => WarnOfSilence($"'{silent}'", failed)))));
-            foreach (var (host, warnings) in answers)
+            var others = (await node.HostsAsync()).Where(host => host.MayAnswer() && host.Name != here).Select(host => host.Name);
+            foreach (var (host, warnings, failure) in await PoolHosts.AskAsync(context.Connect, url, others, ask))
             {
-                warnings.ForEach(warning => context.Warn($"on '{host}', {warning}"));
+                if (failure is not null)
+                {
+                    WarnOfSilence($"'{host}'", failure);
+                }
+                warnings?.ToList().ForEach(warning => context.Warn($"on '{host}', {warning}"));
             }
         }
         catch (Refusal failed)

@@ -120,7 +120,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
     async Task<(List<string> Silent, List<string> Refusals)> AskHostsAsync(RecordStep step)
     {
         var hosts = (await guest.AskAsync(null, node => node.HostsAsync())).Where(host => host.Url is [_, ..])
-            .ToLookup(PoolHosts.MayAnswer, host => host.Name);
+            .ToLookup(host => host.MayAnswer(), host => host.Name);
         var (silent, refusals) = (hosts[false].Except(hosts[true]).ToList(), new List<string>());
         async Task<IReadOnlyList<DefinitionReply>> AskAsync(NodeClient node) =>
             [(await node.RecordStepAsync($"{guest.Reply.Uuid}", step)).Record.Guest];

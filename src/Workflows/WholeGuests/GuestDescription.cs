@@ -50,7 +50,7 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         {
             return unfit;
         }
-        foreach (var host in (await new HostLoads(context, guest.Url).ReadAsync(guest.Reply.Uuid)).Where(PoolHosts.MayAnswer))
+        foreach (var host in (await new HostLoads(context, guest.Url).ReadAsync(guest.Reply.Uuid)).Where(host => host.MayAnswer()))
         {
             var objection = guest.Reply.Restart == true ? host.Load?.Objection : null;
             if ((host.Load is null ? "it does not answer, or lacks the guest's domain" : host.Load.Lack ?? objection) is { } why)

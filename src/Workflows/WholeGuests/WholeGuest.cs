@@ -102,7 +102,7 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
         {
             return false;
         }
-        var hosts = (await AskAsync(null, node => node.HostsAsync())).Where(PoolHosts.MayAnswer).Select(host => host.Name);
+        var hosts = (await AskAsync(null, node => node.HostsAsync())).Where(host => host.MayAnswer()).Select(host => host.Name);
         await PoolHosts.CollectAsync<RecordStepReply>(context.ConnectAsNode, url, hosts.Intersect(editors),
             async node => [await node.RecordStepAsync($"{Reply.Uuid}", new RecordStep.SaveEdits())]);
         return true;

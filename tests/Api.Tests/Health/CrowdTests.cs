@@ -29,15 +29,15 @@ public sealed class CrowdTests
     public async Task A_survey_asks_sixteen_hosts_at_a_time_and_silent_ones_give_up_their_places()
     {
         var (asked, answer) = (0, new TaskCompletionSource());
-        var surveying = HostAnswer.ForEachAsync(pool.SeenFrom(1).KnownHosts(), _ =>
+        var surveying = ManyHosts.ForEachAsync(pool.SeenFrom(1).KnownHosts(), _ =>
         {
             Interlocked.Increment(ref asked);
             return answer.Task;
         }, clock);
-        Assert.Equal(HostAnswer.AtOnce, asked);
+        Assert.Equal(ManyHosts.AtOnce, asked);
 
         clock.Pass(TimeSpan.FromSeconds(1));
-        await AsyncWait.UntilAsync(() => Volatile.Read(ref asked) >= 2 * HostAnswer.AtOnce);
+        await AsyncWait.UntilAsync(() => Volatile.Read(ref asked) >= 2 * ManyHosts.AtOnce);
         answer.SetResult();
         await surveying;
         Assert.Equal(239, asked);
