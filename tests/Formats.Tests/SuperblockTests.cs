@@ -28,6 +28,7 @@ public class SuperblockTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [InlineData(3)]
     public void The_pool_version_is_the_version_of_the_sector(int version)
     {
         Assert.Equal(
@@ -101,7 +102,7 @@ public class SuperblockTests
         Assert.Equal(RecordError.Empty, Superblock.TryParse(new byte[512], Domain, out _));
         Assert.Equal(RecordError.WrongLength, Superblock.TryParse(sector.AsSpan(0, 511), Domain, out _));
         Assert.Equal(RecordError.OtherPool, Superblock.TryParse(sector, Pool, out _));
-        Assert.Equal(RecordError.UnknownVersion, Superblock.TryParse(Resealed(sector, bytes => bytes[8] = 3), Domain, out _));
+        Assert.Equal(RecordError.UnknownVersion, Superblock.TryParse(Resealed(sector, bytes => bytes[8] = 4), Domain, out _));
         Assert.Equal(RecordError.UnknownFeature, Superblock.TryParse(Resealed(sector, bytes => bytes[16] = 1), Domain, out _));
         Assert.Equal(RecordError.None, Superblock.TryParse(Resealed(sector, bytes => bytes[20] = 1), Domain, out _));
         Assert.Equal(RecordError.OtherSectorSize, Superblock.TryParse(Resealed(sector, bytes => bytes[25] = 16), Domain, out _));

@@ -9,8 +9,14 @@ static class Builds
     public static string UpgradeAdvice => $"Upgrade all hosts to {Previous} first, or stop all their nodes";
 
     /// <returns>The highest pool version that the program knows; 0 if it is too old to share a pool with this one.</returns>
-    public static int PoolVersionOf(string? build) =>
-        Version.TryParse(NameOf(build), out var release) && release >= Previous ? Superblock.SecondVersion : 0;
+    public static int PoolVersionOf(string? build)
+    {
+        if (!Version.TryParse(NameOf(build), out var release) || release < Previous)
+        {
+            return 0;
+        }
+        return release >= new Version(1, 6, 0) ? Superblock.ThirdVersion : Superblock.SecondVersion;
+    }
 
     /// <summary>The release's number, without the commit.</summary>
     public static string NameOf(string? build) => build is null or "" ? "an unknown version" : build.Split('+', '-')[0];

@@ -25,11 +25,14 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     /// <summary>The pool version of the releases up to 1.4.0.</summary>
     public const int FirstVersion = 1;
 
-    /// <summary>The pool version of the releases from 1.5.0 on.</summary>
+    /// <summary>The pool version of 1.5.0.</summary>
     public const int SecondVersion = 2;
 
+    /// <summary>The pool version of the releases from 1.6.0 on, whose guests' records have claims.</summary>
+    public const int ThirdVersion = 3;
+
     /// <summary>The version to which the SPM raises a domain. A feature names the version that it needs, and never this one.</summary>
-    public const int NewestVersion = SecondVersion;
+    public const int NewestVersion = ThirdVersion;
 
     private const int RegionTableOffset = 128;
     private const int RegionBytes = 32;
@@ -40,7 +43,7 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
 
     /// <summary>An adopted domain may become a further one of a pool that is not upgraded yet. Its SPM raises the version.</summary>
     public static Superblock OfAdopted(Guid pool, Guid domain, int sectorSize) =>
-        new(pool, domain, SpmLayout.Create(sectorSize)) { Version = FirstVersion };
+        new(pool, domain, SpmLayout.Create(sectorSize)) { Version = SecondVersion };
 
     /// <param name="sector">One sector of the layout's size.</param>
     public void Format(Span<byte> sector)
@@ -100,7 +103,8 @@ public sealed record Superblock(Guid Pool, Guid Domain, SpmLayout Layout)
     private static RecordError CheckSeal(ReadOnlySpan<byte> sector)
     {
         var error = SectorSeal.Check(sector, Magic, NewestVersion);
-        return error == RecordError.UnknownVersion ? SectorSeal.Check(sector, Magic, FirstVersion) : error;
+        return error == RecordError.UnknownVersion && BinaryPrimitives.ReadUInt32LittleEndian(sector[8..]) is FirstVersion or SecondVersion
+            ? RecordError.None : error;
     }
 
     /// <summary>

@@ -62,7 +62,8 @@ sealed class VersionGate(Membership membership, Func<Task<bool>> hasMainRisen, T
     async Task<bool> MustWaitAsync()
     {
         await membership.Version.ReadAsync();
-        if (membership.Version.HasRisen || await oldNodes.FindAsync() is not { } old)
+        // The releases that are too old cannot open a domain from the second version on.
+        if (membership.Version.Current >= Superblock.SecondVersion || await oldNodes.FindAsync() is not { } old)
         {
             problem = null;
             return false;

@@ -13,10 +13,10 @@ sealed record NewDomain(
     /// <summary>Stock lvm2 refuses to change the volume group.</summary>
     public bool IsGuarded { get; init; }
 
-    /// <summary>R41: a further domain begins at the first pool version, and rises after the main one.</summary>
+    /// <summary>R41: a further domain begins at the pool version of the previous release, and rises after the main one.</summary>
     public bool IsFurther { get; init; }
 
-    public int PoolVersion => IsFurther ? Superblock.FirstVersion : Superblock.NewestVersion;
+    public int PoolVersion => IsFurther ? Superblock.SecondVersion : Superblock.NewestVersion;
 
     /// <summary>The domain that <c>spm init</c> and <c>spm domain attach --create</c> create.</summary>
     /// <param name="takeover">The takeover mode on a LUN; null for quick.</param>

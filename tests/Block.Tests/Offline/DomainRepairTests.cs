@@ -47,12 +47,13 @@ public sealed class DomainRepairTests
     [InlineData(2, false)]
     [InlineData(1, true)]
     [InlineData(2, true)]
+    [InlineData(3, true)]
     public async Task R41_a_repair_keeps_the_pool_version(int version, bool areBothLost)
     {
         var lun = (await RepairFixture.CreateAsync()).Lun.Copy();
         var domain = await PoolDomain.OpenAsync(lun);
         await new HostRecordStore(domain).PublishAsync(sequence => new HostRecord(
-            domain.Superblock.Pool, 7, 1, sequence, Guid.Empty, Guid.Empty, "h7", "http://h7", version == 1 ? "1.4.0" : "1.5.0",
+            domain.Superblock.Pool, 7, 1, sequence, Guid.Empty, Guid.Empty, "h7", "http://h7", $"1.{version + 3}.0",
             WatchdogKind.None, 0, 1), 7);
         var sector = new byte[lun.SectorSize];
         await domain.Spm.WriteAsync(SpmLayout.SuperblockOffsetBytes, sector);

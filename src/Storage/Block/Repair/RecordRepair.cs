@@ -101,10 +101,11 @@ static class RecordRepair
         var second = await ReadAsync(spm, layout.HostRecordsSecond.OffsetBytes, layout.HostRecordBytes);
         var records = HostRecordPair.ReadAll(layout, pool ?? domain, first, second);
         // R41: only the record of a member that is not upgraded shows that the version had not risen.
-        var hasOldMember = records.Any(pair => pair.Newest is not null && Builds.HoldsVersionBack(pair));
+        var known = records.Select(pair => pair.Newest).OfType<HostRecord>().Where(Builds.IsMember)
+            .Select(member => Builds.PoolVersionOf(member.Build));
         return new Superblock(pool ?? domain, domain, layout)
         {
-            Version = hasOldMember ? Superblock.FirstVersion : Superblock.NewestVersion,
+            Version = Math.Max(Superblock.FirstVersion, known.Append(Superblock.NewestVersion).Min()),
         };
     }
 
