@@ -40,6 +40,9 @@ public abstract record DefinitionStep(string Guest)
     /// <summary>Unregisters a guest even if it has snapshots, or its rollback is incomplete. Every step has this field.</summary>
     public bool Force { get; init; }
 
+    /// <inheritdoc cref="RecordStep.Attempt"/>
+    public Guid? Attempt { get; init; }
+
     internal bool OnlyReads =>
         this is Find or CheckVacancy or Sources or Use or Users or Records or RanLast or CheckStart or Holders or Renewing;
 

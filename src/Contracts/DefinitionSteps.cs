@@ -9,6 +9,9 @@ public sealed class DefinitionSteps(Func<DefinitionStep, Task<DefinitionStepRepl
     /// <summary>The same requests, which the node must not pass to another domain.</summary>
     public DefinitionSteps Direct => new(step => send(step with { Direct = true }));
 
+    /// <inheritdoc cref="RecordStep.Attempt"/>
+    public DefinitionSteps For(Guid? attempt) => new(step => send(step with { Attempt = attempt }));
+
     /// <param name="guest">A name or a UUID.</param>
     /// <returns>Null if the guest is not registered.</returns>
     public async Task<DefinitionReply?> FindAsync(string guest) => (await send(new Find(guest))).Guest;
@@ -71,7 +74,8 @@ public sealed class DefinitionSteps(Func<DefinitionStep, Task<DefinitionStepRepl
     /// <returns>Null if the guest has no writable disk of that domain attached on the host.</returns>
     public async Task<DiskUseReply?> UseAsync(Guid guest) => (await send(new Use($"{guest}"))).Use;
 
-    public async Task<IReadOnlyList<GuestUserReply>> UsersAsync() => (await send(new Users(""))).Users ?? [];
+    public async Task<IReadOnlyList<GuestUserReply>> UsersAsync(IReadOnlyList<string>? volumes = null) =>
+        (await send(new Users("", volumes))).Users ?? [];
 
     public async Task<IReadOnlyList<StoredGuestReply>> RecordsAsync() => (await send(new Records(""))).Records ?? [];
 

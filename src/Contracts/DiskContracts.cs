@@ -61,6 +61,9 @@ public abstract record DiskRequest
 
     /// <summary>A gateway has chosen the domain, because the caller named none.</summary>
     internal bool IsDomainImplied { get; init; }
+
+    /// <summary>Fires when the caller has closed its connection, or the node stops.</summary>
+    internal CancellationToken Abandoned { get; init; }
 }
 
 /// <summary>Creates a disk under a name that no other disk of the domain has.</summary>

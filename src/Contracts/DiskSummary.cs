@@ -10,6 +10,10 @@ public sealed record DiskSummary(VolumeReply Top, IReadOnlyList<VolumeReply> Sna
     /// <summary>The space allocated to the disk and its snapshots, excluding its template.</summary>
     public long UsedBytes => Top.AllocatedBytes + Snapshots.Sum(snapshot => snapshot.AllocatedBytes);
 
+    /// <summary>The UUIDs of the top, and of the snapshots that do not belong to another disk.</summary>
+    internal List<string> OwnVolumes =>
+        [.. Snapshots.Where(snapshot => snapshot.Disk is null || snapshot.Disk == Top.Disk).Append(Top).Select(one => one.Volume)];
+
     public IReadOnlyList<string> Hosts => HostsOf(Top);
 
     public IReadOnlyList<string> Problems =>

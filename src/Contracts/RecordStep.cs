@@ -15,8 +15,13 @@ namespace OvirtSpm.Contracts;
 [JsonDerivedType(typeof(Delete), "delete")]
 [JsonDerivedType(typeof(SaveEdits), "saveEdits")]
 [JsonDerivedType(typeof(CheckUndefine), "checkUndefine")]
+[JsonDerivedType(typeof(Claim), "claim")]
+[JsonDerivedType(typeof(Release), "release")]
 public abstract record RecordStep
 {
+    /// <summary>H35: the step is refused unless this attempt has a claim on the guest.</summary>
+    public Guid? Attempt { get; init; }
+
     internal bool IsAudited => this is not (Read or Check or CheckUndefine or SaveEdits);
 
     public sealed record Read : RecordStep;
@@ -25,7 +30,8 @@ public abstract record RecordStep
     public sealed record Check : RecordStep;
 
     /// <summary>Stores a snapshot's entry with the present definition and firmware state.</summary>
-    public sealed record PutSnapshot(string Name, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null) : RecordStep;
+    public sealed record PutSnapshot(
+        string Name, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null, IReadOnlyList<string>? Steps = null) : RecordStep;
 
     /// <param name="Disks">The entry stays if it has others, because the snapshot was then taken again. Null drops any.</param>
     public sealed record DropSnapshot(string Name, IReadOnlyDictionary<string, DateTimeOffset>? Disks = null) : RecordStep;
@@ -50,6 +56,12 @@ public abstract record RecordStep
 
     /// <summary>Changes nothing, and fails if this host would refuse to undefine the guest.</summary>
     public sealed record CheckUndefine : RecordStep;
+
+    /// <summary>Stores a claim in place of the given attempts, unless another one conflicts with it. The reply shows the outcome.</summary>
+    public sealed record Claim(GuestClaim Wanted, IReadOnlyList<Guid> Replaces) : RecordStep;
+
+    /// <param name="IsSettled">No step of the attempt can still take effect.</param>
+    public sealed record Release(bool IsSettled) : RecordStep;
 }
 
 public sealed record RecordStepReply(GuestRecordReply Record, byte[]? Archive = null);

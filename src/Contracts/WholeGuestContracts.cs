@@ -16,7 +16,19 @@ public sealed record CloneGuestRequest(string Name, bool Restart = false) : Gues
 
 /// <param name="Disks">Also deletes its writable disks, except those that another guest uses.</param>
 /// <param name="Confirmed">The ids of the disks that the user has seen. If the guest has others, its disks are not deleted.</param>
-public sealed record DeleteGuestRequest(bool Disks = false, IReadOnlyList<string>? Confirmed = null) : GuestRequest;
+/// <param name="Force">Deletes the disks although the guest has unsaved edits, or a host does not answer.</param>
+public sealed record DeleteGuestRequest(bool Disks = false, IReadOnlyList<string>? Confirmed = null, bool? Force = null) : GuestRequest;
+
+/// <summary>Claims a guest for a restore in place, which runs in a command, for as long as this request stays open.</summary>
+public sealed record HoldGuestRequest(Guid Attempt) : GuestRequest;
+
+/// <summary>H35: an operation that has a guest to itself.</summary>
+/// <param name="Attempt">Differs for each repetition. The request ids of the operation's steps contain it.</param>
+/// <param name="Command">The operation as a command of <c>spm</c>.</param>
+/// <param name="Domain">The UUID of the domain whose node on <paramref name="Host"/> runs the task.</param>
+/// <param name="Task">Null once the task has ended without knowing the outcome of its last step.</param>
+/// <param name="Copy">The name of a clone. A clone only reads the guest, so others with other names may run beside it.</param>
+public sealed record GuestClaim(string Kind, Guid Attempt, string Command, string Host, string Domain, string? Task, string? Copy = null);
 
 /// <inheritdoc cref="SnapshotDiskRequest"/>
 public sealed record SnapshotGuestRequest(string Name, string Quiesce = "try") : GuestRequest;
@@ -63,7 +75,9 @@ public sealed record GuestSnapshotReply(string Name, DateTimeOffset Taken, strin
 /// By the id of each disk: the latest time that its snapshot can show. A later one only has the same name. Null while the snapshot is
 /// being taken.
 /// </param>
-public sealed record SnapshotEntry(string Name, DateTimeOffset Taken, IReadOnlyDictionary<string, DateTimeOffset>? Disks);
+/// <param name="Steps">While it is being taken under a claim: the request ids with which the disks get their snapshots.</param>
+public sealed record SnapshotEntry(
+    string Name, DateTimeOffset Taken, IReadOnlyDictionary<string, DateTimeOffset>? Disks, IReadOnlyList<string>? Steps = null);
 
 /// <summary>A guest as its record describes it. It has neither XML nor firmware state.</summary>
 /// <param name="Snapshots">Oldest first.</param>
@@ -76,6 +90,12 @@ public sealed record GuestRecordReply(
 
     /// <summary>The hosts that have defined a guest which has no host yet.</summary>
     public IReadOnlyList<string>? DefinedOn { get; init; }
+
+    /// <summary>Null if the record cannot have claims, because it is damaged or its domain's pool version is below 3.</summary>
+    public IReadOnlyList<GuestClaim>? Claims { get; init; }
+
+    /// <summary>True if the node was asked to save the guest's edits, and some remain.</summary>
+    public bool? HasEdits { get; init; }
 }
 
 /// <summary>The guests of one host, and its room for further ones.</summary>

@@ -4,6 +4,9 @@ namespace OvirtSpm.Workflows.Tests;
 /// <param name="domains">The host's domains, which are named <c>d1</c>, <c>d2</c> and so on.</param>
 sealed class TestCommand(params TestNode[] domains)
 {
+    /// <summary>The command whose operation is running in a node, which calls its guests' records directly.</summary>
+    static readonly AsyncLocal<TestCommand?> current = new();
+
     int points;
 
     /// <summary>The point at which the process dies. There is one before each request, and one before the reply to a change.</summary>
@@ -61,9 +64,25 @@ sealed class TestCommand(params TestNode[] domains)
         }
     }
 
+    /// <summary>A step on a guest's record. The process can die before it and after it, as with a request.</summary>
+    public static async Task<T> CallAsync<T>(object step, Func<Task<T>> answer)
+    {
+        var command = current.Value;
+        command?.Pass();
+        command?.Sent.Enqueue($"CALL {step.GetType().Name}");
+        await (command?.BeforeRequest() ?? Task.CompletedTask);
+        var reply = await answer();
+        if (step is not (RecordStep.Read or DefinitionStep { OnlyReads: true }))
+        {
+            command?.Pass();
+        }
+        return reply;
+    }
+
     /// <summary>Whatever a killed operation throws is lost with its process.</summary>
     public async Task RunAsync(Func<WorkflowContext, Task> operation)
     {
+        current.Value = this;
         try
         {
             await operation(Context);

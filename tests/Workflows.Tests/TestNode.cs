@@ -44,7 +44,7 @@ sealed class TestNode : INodeService
         Channels = new NodeChannels(this, onOtherHost, memory => SharesMemory ? SharedMemory.TryOpen(memory) : null, TimeProvider.System);
         server = ApiServer.Build(listener, this, settings: new ApiServerOptions
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => Domains, new GuestOperations(Url)), Channels = Channels,
+            Disks = new Workflows.Disks.DiskService(this, Url, () => Domains, new GuestOperations()), Channels = Channels,
             Guests = new WholeGuestService(this, Url, () => Domains),
         });
     }

@@ -10,7 +10,7 @@ namespace OvirtSpm.Api.Client;
 sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? progress, CancellationToken stop)
 {
     /// <summary>Limits failures that look like a lost term but persist, such as a full metadata area.</summary>
-    const int MaxRestarts = 8;
+    public const int MaxRestarts = 8;
 
     /// <summary>An attempt that ran for longer than this had an SPM, so its failure starts a new wait.</summary>
     static readonly TimeSpan LongAttempt = TimeSpan.FromSeconds(30);
@@ -29,6 +29,9 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
 
     /// <summary>False if running the operation twice would do harm. It then waits only when an interim SPM has refused it.</summary>
     public bool IsIdempotent { get; init; } = true;
+
+    /// <summary>For work that would lose hours. It also waits in a pool without quick takeover, where a handover moves the role.</summary>
+    public bool WaitsInAnyPool { get; init; }
 
     public static bool CanRepeat(IPoolRequest request) => request is not (FenceHostRequest or DeleteVolumeRequest { Request: null }
         or VolumeChange.Revert or VolumeChange.Set { NextGeneration: true } or VolumeChange { IsMerge: true, Request: null });
@@ -139,7 +142,7 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
         try
         {
             var domains = await Task.WhenAll(pools.Select(pool => pool.AskAsync(new GetDomainRequest())));
-            return [.. domains.Where(domain => domain.Space.Takeover == "quick")];
+            return [.. domains.Where(domain => WaitsInAnyPool || domain.Space.Takeover == "quick")];
         }
         catch (Refusal)
         {

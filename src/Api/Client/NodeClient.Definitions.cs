@@ -38,6 +38,17 @@ sealed partial class NodeClient
     public Task<RecordStepReply> RecordStepAsync(string guest, RecordStep step) =>
         SendAsync<RecordStepReply>(HttpMethod.Post, $"{Definition(guest)}/steps", step, once: true);
 
+    /// <inheritdoc cref="HoldGuestRequest"/>
+    public Task HoldAsync(HoldGuestRequest request)
+    {
+        var (method, path, body) = Http.DiskRoutes.CallOf(request);
+        return SendAsync<TaskReply>(method, path, body, once: true);
+    }
+
+    /// <inheritdoc cref="Tasks.AttemptGate.EndAsync" path="/summary"/>
+    public Task<IReadOnlyList<TaskReply>> EndAttemptAsync(Guid attempt) =>
+        SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Delete, $"v1/attempts/{attempt}");
+
     /// <param name="guest">A guest whose needs are compared with the host.</param>
     public Task<HostLoadReply> LoadAsync(string? guest = null) =>
         SendAsync<HostLoadReply>(HttpMethod.Get, guest is null ? "v1/load" : $"v1/load?guest={Uri.EscapeDataString(guest)}");

@@ -21,22 +21,25 @@ static class NodeSocket
     public static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(20);
 
     /// <summary>Whether a connection to a node's API address is accepted. Nothing is sent.</summary>
-    public static async Task<bool> AcceptsAsync(string? url)
+    public static async Task<bool> AcceptsAsync(string? url) => await ProbeAsync(url) == SocketError.Success;
+
+    /// <returns><see cref="SocketError.ConnectionRefused"/> if the host is on, and no process listens at the address.</returns>
+    public static async Task<SocketError> ProbeAsync(string? url)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var node))
         {
-            return false;
+            return SocketError.HostNotFound;
         }
         try
         {
             await using var connection = (NetworkStream)await ConnectAsync(new DnsEndPoint(node.IdnHost, node.Port), default);
             // After a reset, the other kernel drops the connection without waking the node.
             connection.Socket.Close(0);
-            return true;
+            return SocketError.Success;
         }
         catch (Exception failed) when (failed is SocketException or IOException or TimeoutException or ArgumentException)
         {
-            return false;
+            return (failed as SocketException)?.SocketErrorCode ?? SocketError.TimedOut;
         }
     }
 

@@ -27,22 +27,30 @@ static class DefinitionRoutes
     public static void Map(WebApplication app, INodeService node, IWholeGuests? wholeGuests)
     {
         IGuestDefinitions Definitions() => node.Definitions ?? throw NoGuests;
-        var steps = new DefinitionSteps(step => Definitions().StepAsync(step));
         async Task<DefinitionStepReply> RunAsync(DefinitionStep step, HttpRequest http)
         {
-            var definitions = Definitions();
+            var (definitions, caller) = (Definitions(), DiskRoutes.Who(http));
             if (step is DefinitionStep.Unregister { Force: false } && wholeGuests is not null)
             {
-                await wholeGuests.DropLostSnapshotsAsync(DiskRoutes.Who(http), step.Guest ?? "");
+                await wholeGuests.PrepareUnregisterAsync(caller, step.Guest);
             }
-            return await definitions.StepAsync(step);
+            if (step is not DefinitionStep.Register { Xml: not null, Direct: false } || wholeGuests is null)
+            {
+                return await definitions.StepAsync(step);
+            }
+            await wholeGuests.FetchEditsAsync(caller, step.Guest);
+            var guest = (await definitions.StepAsync(step)).Guest!;
+            var warnings = await wholeGuests.PushRevisionAsync(caller, $"{guest.Uuid}");
+            return new(warnings is [] ? guest : guest with { Warnings = [.. guest.Warnings ?? [], .. warnings] });
         }
+
+        DefinitionSteps StepsOf(HttpRequest http) => new(step => RunAsync(step, http));
 
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
-                ApiServer.Audited(node, http, steps.RegisterAsync(guest, request?.Xml, request?.Restart)));
+                ApiServer.Audited(node, http, StepsOf(http).RegisterAsync(guest, request?.Xml, request?.Restart)));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
-            ApiServer.Audited(node, http, new DefinitionSteps(step => RunAsync(step, http)).UnregisterAsync(guest, force == true)));
+            ApiServer.Audited(node, http, StepsOf(http).UnregisterAsync(guest, force == true)));
         // An archive needs a larger BodyLimit than the other requests.
         app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
             (DefinitionStep step, HttpRequest http) => StepAsync(node, RunAsync, step, http));

@@ -47,6 +47,8 @@ static class DiskRoutes
             (string guest, SnapshotGuestRequest request) => request with { Disk = guest })),
         OfGuest(new(Post, $"{Guest}/snapshot-deletion", Role.Operator, "snapshot delete of guest '{guest}' '{snapshot}'",
             (string guest, DeleteGuestSnapshotRequest request) => request with { Disk = guest })),
+        OfGuest(new(Post, $"{Guest}/restore", Role.Admin, "guest restore '{guest}' in place",
+            (string guest, HoldGuestRequest request) => request with { Disk = guest })),
         // H9: a revert brings back old XML.
         OfGuest(new(Post, $"{Guest}/revert", Role.Admin, "snapshot revert of guest '{guest}' '{snapshot}'",
             (string guest, RevertGuestRequest request) => request with { Disk = guest })),
@@ -70,14 +72,22 @@ static class DiskRoutes
             // The node that runs a task records its cancellation.
             await Disks().CancelAsync(Who(http), task) is var reply && TaskId.Parse(task).Host == node.Status().HostId
                 ? TaskRoutes.Cancelled(node, http, reply) : reply);
+        var stopping = app.Lifetime.ApplicationStopping;
         foreach (var route in changes)
         {
             app.MapMethods($"/v1{route.Path}", [route.Method.Method], route.Least, route.What, route.Bind, async (http, request) =>
             {
-                var asked = (DiskRequest)request! with { IsDomainImplied = http.Headers.ContainsKey(DomainPath.ImpliedHeader) };
-                var running = Disks().RunAsync(Who(http), asked, waits: !TaskRoutes.IsAsync(http));
-                // The steps on a guest's record are not events of their own.
-                var task = await (asked is GuestRequest ? ApiServer.Audited(node, http, running) : running);
+                using var end = CancellationTokenSource.CreateLinkedTokenSource(http.HttpContext.RequestAborted, stopping);
+                var asked = (DiskRequest)request! with
+                {
+                    IsDomainImplied = http.Headers.ContainsKey(DomainPath.ImpliedHeader), Abandoned = end.Token,
+                };
+                var task = await Disks().RunAsync(Who(http), asked, waits: !TaskRoutes.IsAsync(http) || asked is HoldGuestRequest);
+                // The steps on a guest's record are not events of their own. The node that runs the task records it.
+                if (asked is GuestRequest && (TaskId.Parse(task.Task).Host ?? node.Status().HostId) == node.Status().HostId)
+                {
+                    await ApiServer.Audited(node, http, Task.FromResult(task));
+                }
                 return task.HasEnded ? Results.Ok(task) : Results.Accepted($"/v1/disk-tasks/{task.Task}", task);
             });
         }

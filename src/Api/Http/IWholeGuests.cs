@@ -9,11 +9,15 @@ interface IWholeGuests
 
     Task<DefinitionReply> StartAnywhereAsync(Caller caller, string guest, StartGuestRequest request);
 
-    /// <summary>Before a start on this host: has the guest's former host save its edits, if that answers.</summary>
+    /// <summary>Before a start or a new definition on this host: has the guest's own host save its edits, if that answers.</summary>
     Task FetchEditsAsync(Caller caller, string guest);
 
-    /// <summary>Before a guest is unregistered: drops the entries of the snapshots that none of its disks has any more.</summary>
-    Task DropLostSnapshotsAsync(Caller caller, string guest);
+    /// <summary>H34: gives libvirt on the guest's own host the revision that this host has just stored.</summary>
+    /// <returns>The warnings for the user.</returns>
+    Task<IReadOnlyList<string>> PushRevisionAsync(Caller caller, string guest);
+
+    /// <summary>Refuses a guest that an operation has claimed, and drops the entries of the snapshots that no disk has any more.</summary>
+    Task PrepareUnregisterAsync(Caller caller, string guest);
 
     /// <summary>Sends a change of a guest's drives to the guest's own host.</summary>
     /// <returns>Null if this host is to make the change.</returns>

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using OvirtSpm.Api.Tasks;
 using static System.Net.Http.HttpMethod;
 
 namespace OvirtSpm.Api.Http;
@@ -97,7 +98,7 @@ static class PoolRoutes
         new(Post, "/leases/index", Role.Admin, "lease rebuild-index", () => new RebuildLeasesRequest()),
     ];
 
-    public static void Map(WebApplication app, INodeService node, SavedMemoryGuard saved)
+    public static void Map(WebApplication app, INodeService node, SavedMemoryGuard saved, AttemptGate attempts)
     {
         // Limit the requests that read megabytes and compete with lease I/O. Other requests are not limited, because they may last as long
         // as a disk copy.
@@ -106,7 +107,7 @@ static class PoolRoutes
         foreach (var route in routes)
         {
             pool.MapMethods(route.Path, [route.Method.Method], route.Least, route.What, route.Bind,
-                (http, request) => AnswerAsync(node, http, (IPoolRequest)request!, reading, saved));
+                (http, request) => AnswerAsync(node, http, (IPoolRequest)request!, reading, saved, attempts));
         }
     }
 
@@ -132,7 +133,7 @@ static class PoolRoutes
     static Role LeastFor(string? given) => "mover".Equals(given, StringComparison.OrdinalIgnoreCase) ? Role.Operator : Role.Admin;
 
     static async Task<IResult> AnswerAsync(
-        INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading, SavedMemoryGuard saved)
+        INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading, SavedMemoryGuard saved, AttemptGate attempts)
     {
         if (request.OnlyReads)
         {
@@ -142,25 +143,25 @@ static class PoolRoutes
         Operators.Announce(http, request);
         if (request is ITaskRequest work && TaskRoutes.IsAsync(http))
         {
-            return await TaskRoutes.BeginAsync(node, http, async () =>
+            return await TaskRoutes.BeginAsync(node, http, () => attempts.AdmitAsync(request, async () =>
             {
                 await saved.CheckAsync(request);
                 var names = await DiskNaming.ReadAsync(node, request);
                 var begun = node.Tasks.Begin(work);
                 Operators.Note(node.History, http, request, names);
                 return begun;
-            });
+            }));
         }
         // A user's extend is served here if the volume is active on this node, so that its guest gets the space immediately.
         var activeHere = request is ExtendVolumeRequest { HostId: null } extend ? extend.Volume : null;
-        return await ApiServer.AtLeaderAsync(node, http, async () =>
+        return await ApiServer.AtLeaderAsync(node, http, () => attempts.AdmitAsync(request, async () =>
         {
             await saved.CheckAsync(request);
             var names = await DiskNaming.ReadAsync(node, request);
             var reply = await request.AskAsync(node);
             Operators.Note(node.History, http, request, names, reply);
             return reply;
-        }, volumeActiveHere: activeHere);
+        }), volumeActiveHere: activeHere);
     }
 
     static async Task<object> ReadAsync(INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading)

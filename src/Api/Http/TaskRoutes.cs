@@ -1,12 +1,13 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using OvirtSpm.Api.Tasks;
 
 namespace OvirtSpm.Api.Http;
 
 /// <summary><c>/v1/tasks</c>, and the start of a task for a request with <c>Prefer: respond-async</c> (RFC 7240).</summary>
 static class TaskRoutes
 {
-    public static void Map(WebApplication app, INodeService node)
+    public static void Map(WebApplication app, INodeService node, AttemptGate attempts)
     {
         app.MapGet("/v1/tasks", Role.Viewer, (HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(node.Tasks.List())));
@@ -14,6 +15,9 @@ static class TaskRoutes
             ApiServer.AtLeaderAsync(node, http, () => node.Tasks.GetAsync(task, Wait(wait))));
         app.MapDelete("/v1/tasks/{task}", Role.Mover, "task cancel {task}", (string task, HttpRequest http) =>
             ApiServer.AtLeaderAsync(node, http, () => Task.FromResult(Cancelled(node, http, node.Tasks.Cancel(task)))));
+        app.MapDelete("/v1/attempts/{attempt}", Role.Operator, "end the steps of attempt {attempt}", (string attempt, HttpRequest http) =>
+            ApiServer.AtLeaderAsync(node, http, () => attempts.EndAsync(
+                Guid.TryParse(attempt, out var id) ? id : throw Refusal.Invalid($"'{attempt}' is not the id of an attempt."))));
     }
 
     /// <summary>Records who cancelled a task, and what it worked on.</summary>

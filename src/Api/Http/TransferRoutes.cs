@@ -3,6 +3,7 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
+using OvirtSpm.Api.Tasks;
 
 namespace OvirtSpm.Api.Http;
 
@@ -16,14 +17,15 @@ static class TransferRoutes
 {
     public const int PieceBytes = 1 << 20;
 
-    public static void Map(WebApplication app, INodeService node, MemoryPool<byte> memory, SavedMemoryGuard saved)
+    public static void Map(WebApplication app, INodeService node, MemoryPool<byte> memory, SavedMemoryGuard saved, AttemptGate attempts)
     {
         app.MapPost("/v1/uploads", Role.Operator, "volume import '{volume.alias|volume.volume}'",
-            (UploadRequest request, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(node, http, async () =>
-            {
-                await saved.CheckAsync(request.Volume);
-                return await BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request));
-            }, Created));
+            (UploadRequest request, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
+                node, http, () => attempts.AdmitAsync(request.Volume, async () =>
+                {
+                    await saved.CheckAsync(request.Volume);
+                    return await BeginAsync(node, http, purpose, node.Transfers.BeginUploadAsync(request));
+                }), Created));
         app.MapPost("/v1/volumes/{volume}/downloads", Role.Operator, "volume export '{volume}'",
             (string volume, string? request, string? since, string? purpose, HttpRequest http) => ApiServer.AtLeaderAsync(
                 node, http, () => BeginAsync(node, http, purpose, node.Transfers.BeginDownloadAsync(volume, request, since)), Created));

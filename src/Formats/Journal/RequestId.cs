@@ -12,6 +12,9 @@ public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
     /// <summary>The host of the ids under which the journal keeps notes about requests. No real host has it.</summary>
     public const int NoteHost = ushort.MaxValue - 1;
 
+    /// <summary>H35: the host of the ids of an operation on a whole guest. Their instance is the operation's attempt.</summary>
+    public const int AttemptHost = ushort.MaxValue - 2;
+
     /// <summary>The client that the counter belongs to.</summary>
     public (int Host, Guid Instance) Client => (Host, Instance);
 
@@ -48,6 +51,9 @@ public readonly record struct RequestId(int Host, Guid Instance, ulong Counter)
 
     /// <summary>The operation number of the guest's task that has this idempotency key.</summary>
     public static ulong OperationOf(Guid key) => BitConverter.ToUInt64(SHA256.HashData(key.ToByteArray()));
+
+    /// <summary>The UUID of the overlay with which a guest's task covers a volume.</summary>
+    public static Guid OverlayOf(ulong operation, Guid volume) => UuidOf($"overlay\n{operation:x16}\n{volume}");
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Host}.{Instance:N}.{Counter}");
 

@@ -71,7 +71,12 @@ sealed class GuestInventory(
     }
 
     /// <summary>H15: the guests that have a disk or their record in this domain, from all records and from this host's libvirt.</summary>
-    public async Task<List<GuestUserReply>> UsersAsync() => await UsersAsync(await host.Volumes.ReadAsync());
+    /// <param name="volumes">Only the users of these volumes are wanted.</param>
+    public async Task<List<GuestUserReply>> UsersAsync(IReadOnlyList<string>? volumes = null)
+    {
+        var users = await AllUsersAsync(await host.Volumes.ReadAsync());
+        return volumes is null ? users : users.FindAll(user => user.Disks.Any(disk => volumes.Contains(disk.Volume)));
+    }
 
     /// <summary>This domain's records, without their firmware state.</summary>
     public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
@@ -84,7 +89,7 @@ sealed class GuestInventory(
             $"{PortableXml.Edit(DomainXml.Parse(record.Xml), copy => PortableXml.SetRevision(copy, record.Revision)).Root}";
     }
 
-    async Task<List<GuestUserReply>> UsersAsync(IReadOnlyList<VolumeInfo> all)
+    async Task<List<GuestUserReply>> AllUsersAsync(IReadOnlyList<VolumeInfo> all)
     {
         var (map, users) = (DiskMap.Of(all), new Dictionary<Guid, GuestUserReply>());
         void Add(DomainXml domain, Func<GuestUserReply, GuestUserReply> change)

@@ -5,6 +5,7 @@ using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Control;
 
@@ -19,8 +20,46 @@ sealed class GuestShutdown(
 
     static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(500), AnswerLimit = TimeSpan.FromSeconds(10);
 
+    /// <summary>A host that hangs, and is not known to have the guest, must not delay a forced stop for long.</summary>
+    static readonly TimeSpan OthersLimit = TimeSpan.FromSeconds(3);
+
     public async Task<DefinitionReply> StopAsync(RegisteredGuest guest, StopGuestRequest request)
     {
+        var stopped = await StopRunAsync(guest, request);
+        if (request.Force)
+        {
+            // A failed migration or a stale run leaves a QEMU on another host than the record names.
+            var others = (await silence.ReadAsync()).Hosts.Where(member => member.Presence == Presence.Renewing);
+            var now = await store.ReadAsync(guest.Volume);
+            var failures = await ManyHosts.AskAsync(others, member => TryDestroyAsync(now, member), host.Clock);
+            if (failures.OfType<string>().FirstOrDefault() is { } failure)
+            {
+                throw Refusal.Conflict(failure);
+            }
+        }
+        return stopped;
+    }
+
+    /// <returns>Why the host may still have a QEMU of the guest; null if it has none, or does not answer.</returns>
+    async Task<string?> TryDestroyAsync(RegisteredGuest guest, HostStanding member)
+    {
+        try
+        {
+            await TryPowerOffAsync(guest, member, new(Force: true, OnlyChecks: false), OthersLimit);
+            return null;
+        }
+        catch (Refusal failed)
+        {
+            return $"guest '{guest.Name}' may still have a QEMU on '{member.Name}': {failed.Message}";
+        }
+    }
+
+    async Task<DefinitionReply> StopRunAsync(RegisteredGuest guest, StopGuestRequest request)
+    {
+        if (guest.Record is { IsRollingBack: true } && request.Force)
+        {
+            return (await store.ChangeAsync(guest, now => now.Record! with { IsStopWanted = true })).Describe();
+        }
         if (guest.Valid.IsRunning && await FindHostAsync(guest) is { Presence: Presence.Renewing })
         {
             RefuseOtherManager(guest);
@@ -36,7 +75,7 @@ sealed class GuestShutdown(
                 return Stopped(guest) with { Warnings = [$"'{guest.Valid.Host}' does not answer, so the stop was only recorded"] };
             }
             var isDue = pressed.Host != member.Name || host.Clock.GetElapsedTime(pressed.At) >= PressEvery;
-            var runs = await TryPowerOffAsync(guest, member, new(request.Force, OnlyChecks: !isDue));
+            var runs = await TryPowerOffAsync(guest, member, new(request.Force, OnlyChecks: !isDue), AnswerLimit);
             if (isDue && runs is not null)
             {
                 pressed = (member.Name, host.Clock.GetTimestamp());
@@ -65,7 +104,7 @@ sealed class GuestShutdown(
     /// <summary>On the guest's host. The record decides, so that a late request does not stop a later run.</summary>
     public async Task<PowerOffReply> PowerOffAsync(RegisteredGuest guest, PowerOffRequest request)
     {
-        if (!request.OnlyChecks && guest.Valid.IsStopWanted && folder.HasProcess(guest.Name))
+        if (!request.OnlyChecks && guest.Record is { IsStopWanted: true } && RunsHere(guest))
         {
             RefuseOtherManager(guest);
             try
@@ -94,6 +133,10 @@ sealed class GuestShutdown(
         }
         return new(folder.HasProcess(guest.Name) || await sources.UseAsync(guest.Uuid) is not null);
     }
+
+    /// <summary>Another guest may have this one's name on this host.</summary>
+    bool RunsHere(RegisteredGuest guest) => folder.HasProcess(guest.Name)
+        && (LibvirtFiles.TryRead(LibvirtFiles.StatusFile(folder.Root, guest.Name))?.Uuid ?? guest.Uuid) == guest.Uuid;
 
     static DefinitionReply Stopped(RegisteredGuest guest) =>
         guest.Describe() with { State = guest.Valid.IsSaved() ? DefinitionReply.Saved : DefinitionReply.Stopped };
@@ -141,13 +184,13 @@ sealed class GuestShutdown(
     }
 
     /// <returns>Whether the guest still runs there; null if the host does not answer.</returns>
-    async Task<bool?> TryPowerOffAsync(RegisteredGuest guest, HostStanding member, PowerOffRequest request)
+    async Task<bool?> TryPowerOffAsync(RegisteredGuest guest, HostStanding member, PowerOffRequest request, TimeSpan limit)
     {
         try
         {
             var reply = member.Id == host.Id
                 ? PowerOffAsync(guest, request) : host.PeerAt(member.Url).PowerOffAsync($"{guest.Uuid}", request);
-            return (await reply.WaitAsync(AnswerLimit, host.Clock)).Runs;
+            return (await reply.WaitAsync(limit, host.Clock)).Runs;
         }
         catch (Exception silent) when (silent is TimeoutException or Refusal { Code: RefusalCode.Unavailable })
         {

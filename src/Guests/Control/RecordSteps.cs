@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Definitions;
 using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live;
@@ -10,8 +11,18 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Carries out the steps that clones, snapshots, reverts and deletions need of a guest's record.</summary>
 sealed class RecordSteps(
     LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, LocalRemoval removal, LocalTidying tidying,
-    GuestFolder folder)
+    LocalDefinitions local, SavedMemory memory, GuestFolder folder)
 {
+    /// <summary>H35: version 1.5.0 would drop a claim, and lift the block of its holder.</summary>
+    bool StoresClaims => host.Membership.Version.Current >= Superblock.ThirdVersion;
+
+    public async Task<RecordStepReply> ChangeClaimsAsync(
+        RegisteredGuest guest, Func<IReadOnlyList<GuestClaim>?, IReadOnlyList<GuestClaim>?> change)
+    {
+        guest = await store.ChangeAsync(guest, now => StoresClaims ? Readable(now) with { Claims = change(now.Record!.Claims) } : null);
+        return await DescribeAsync(guest, new());
+    }
+
     public async Task<RecordStepReply> DropSnapshotAsync(RecordStep.DropSnapshot step, RegisteredGuest guest, GuestNotes notes) =>
         await DescribeAsync(await store.ChangeAsync(guest, now => WithoutSnapshot(Readable(now), step.Name, step.Disks)), notes);
 
@@ -45,7 +56,9 @@ sealed class RecordSteps(
     public async Task<RecordStepReply> SaveEditsAsync(RegisteredGuest guest, GuestNotes notes)
     {
         await tidying.TrySaveEditsAsync(guest);
-        return await DescribeAsync(await store.ReadAsync(guest.Volume), notes);
+        guest = await memory.FollowAsync(await store.ReadAsync(guest.Volume));
+        var reply = await DescribeAsync(guest, notes);
+        return new(reply.Record with { HasEdits = await local.HasEditsAsync(guest) ? true : null });
     }
 
     public async Task<RecordStepReply> DeleteAsync(RegisteredGuest guest, GuestNotes notes)
@@ -78,7 +91,7 @@ sealed class RecordSteps(
 
     public async Task<RecordStepReply> PutSnapshotAsync(RecordStep.PutSnapshot step, RegisteredGuest guest, GuestNotes notes)
     {
-        var entry = new SnapshotEntry(step.Name, host.Clock.GetUtcNow(), step.Disks);
+        var entry = new SnapshotEntry(step.Name, host.Clock.GetUtcNow(), step.Disks, step.Steps);
         var exported = await export.ExportAsync(guest);
         notes.Warnings.AddRange(exported.Warnings ?? []);
         var snapshot = StoredSnapshot.Of(entry, exported.Data!);
@@ -113,6 +126,7 @@ sealed class RecordSteps(
         return new(new(described, [.. drives], [.. (record.Snapshots ?? []).Select(one => one.Entry)], isDefined)
         {
             Run = record.Run, DefinedOn = record.Host is null ? [.. definedOn] : null,
+            Claims = StoresClaims ? record.Claims ?? [] : null,
         });
     }
 }

@@ -20,6 +20,7 @@ sealed class DefinitionUpkeep(
     const string Blocked = "cannot be started on this host, nor migrated to it";
     const string Redefined = "is defined on this host without the pool's revision mark, so 'virsh start' is refused";
     const string Leftover = "has a definition on this host that is not the pool's";
+    const string OldEdits = "has unsaved edits of an earlier revision";
     const string Stays = "keeps a leftover definition on this host";
 
     static readonly TimeSpan Tick = TimeSpan.FromSeconds(1), PublishEvery = TimeSpan.FromSeconds(30);
@@ -239,8 +240,9 @@ sealed class DefinitionUpkeep(
     async Task CheckEditsAsync()
     {
         Refusal? failure = null;
-        var (isDefined, troubled) = (runs.Traces.FindDefinitions(), TroubledBy(Blocked, Edits, Redefined, Leftover, Stays));
-        var own = store.Seen.Where(guest => isDefined(guest) || troubled.Contains(guest.Volume.Uuid));
+        var (isDefined, troubled) = (runs.Traces.FindDefinitions(), TroubledBy(Blocked, Edits, OldEdits, Redefined, Leftover, Stays));
+        var running = runs.Traces.UnfinishedRuns;
+        var own = store.Seen.Where(guest => isDefined(guest) || running.Contains(guest.Uuid) || troubled.Contains(guest.Volume.Uuid));
         foreach (var guest in own.Where(guest => guest.Record is { IsMoving: false }))
         {
             try
@@ -264,7 +266,11 @@ sealed class DefinitionUpkeep(
         {
             CheckForClash(guest);
         }
-        Report(guest, Edits, await local.IsEditedAsync(guest) ? EditAdvice(guest) : null);
+        var isEdited = await local.IsEditedAsync(guest);
+        var isOutdated = isEdited && local.IsOutdated(guest);
+        Report(guest, Edits, isEdited && !isOutdated ? EditAdvice(guest) : null);
+        Report(guest, OldEdits, !isOutdated ? null : "its next start replaces them. To keep them, make them in a copy of "
+            + $"{Path.Combine(folder.Location, guest.Name)}.xml, and run 'spm guest register {guest.Word} --file FILE' on this host");
         var advice = local.IsUnmarked(guest) ? UnmarkedAdvice(guest) : null;
         var isElsewhere = guest.Valid.Host is { } last && last != host.Membership.Identity.Name;
         Report(guest, Redefined, isElsewhere ? null : advice);

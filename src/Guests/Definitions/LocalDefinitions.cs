@@ -56,6 +56,15 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
     public async Task<bool> IsPlainCopyAsync(RegisteredGuest guest) => await FindAsync(guest) is { } local
         && PortableXml.RevisionOf(local) is not null && !local.Disks.Any(Overlays.Covers) && await EditsOfAsync(guest, local) is null;
 
+    /// <summary>Whether this host's definition has edits of any revision. Without libvirt, its file decides.</summary>
+    public async Task<bool> HasEditsAsync(RegisteredGuest guest) =>
+        (await FindAsync(guest) ?? LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name))) is { } local && local.Uuid == guest.Uuid
+        && await EditsOfAsync(guest, local) is not null;
+
+    /// <summary>Whether this host's definition comes from an earlier revision than the pool's.</summary>
+    public bool IsOutdated(RegisteredGuest guest) => LibvirtFiles.TryRead(folder.DefinitionOf(guest.Name)) is { } local
+        && local.Uuid == guest.Uuid && (PortableXml.RevisionOf(local) ?? guest.Valid.Revision) != guest.Valid.Revision;
+
     /// <summary>H24: whether <see cref="DefineAsync"/> would give libvirt no XML from the record that it does not have yet.</summary>
     /// <remarks>The revision alone proves nothing, because whoever can write the storage can keep it.</remarks>
     public async Task<bool> HasDefinitionOfAsync(RegisteredGuest guest)
@@ -137,13 +146,15 @@ sealed class LocalDefinitions(DiskSources sources, KeptGuests kept, GuestFolder 
         }
     }
 
-    /// <summary>Calls libvirt only if its file has changed.</summary>
+    /// <summary>Whether a definition from the pool has edits, whatever its revision. It calls libvirt only after a change.</summary>
     public async Task<bool> IsEditedAsync(RegisteredGuest guest)
     {
         var (written, last) = (File.GetLastWriteTimeUtc(folder.DefinitionOf(guest.Name)), checks.GetValueOrDefault(guest.Uuid));
         if ((last.Written, last.Revision) != (written, guest.Valid.Revision) && folder.HasLibvirt)
         {
-            checks[guest.Uuid] = last = (written, guest.Valid.Revision, await EditedAsync(guest) is not null);
+            var isEdited = await FindAsync(guest) is { } local && PortableXml.RevisionOf(local) is not null
+                && await EditsOfAsync(guest, local) is not null;
+            checks[guest.Uuid] = last = (written, guest.Valid.Revision, isEdited);
         }
         return last.IsEdited;
     }

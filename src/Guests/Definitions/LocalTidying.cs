@@ -4,32 +4,37 @@ using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 
-/// <summary>H34: saves the edits on a guest's own host, and removes the definitions that it has left on other hosts.</summary>
+/// <summary>H34: keeps the definition on a guest's own host in step with the pool's, and removes those on other hosts.</summary>
+/// <param name="receivesGuests">H24: without <c>restartGuests</c>, only a user's command replaces a definition.</param>
 sealed class LocalTidying(
-    LiveHost host, DefinitionStore store, LocalDefinitions local, Registration registration, GuestAutostart autostart, GuestFolder folder)
+    LiveHost host, DefinitionStore store, LocalDefinitions local, Registration registration, GuestAutostart autostart, GuestFolder folder,
+    bool receivesGuests)
 {
     static readonly TimeSpan LeftoverStays = TimeSpan.FromMinutes(1);
 
     /// <summary>A command or a tool may make several changes in a row.</summary>
     static readonly TimeSpan EditRests = TimeSpan.FromSeconds(4);
 
-    /// <summary>Since when a guest's file, host and run are unchanged, and whether they have been handled.</summary>
-    readonly Dictionary<Guid, (DateTime Written, string? Host, Guid Run, long Since, bool IsHandled)> states = [];
+    /// <summary>Since when a guest's file and record are unchanged, and whether they have been handled.</summary>
+    readonly Dictionary<Guid, (DateTime Written, (string?, Guid, string) Record, long Since, bool IsHandled)> states = [];
 
     /// <summary>Call this every few seconds.</summary>
     public async Task StepAsync(RegisteredGuest guest)
     {
         var file = folder.DefinitionOf(guest.Name);
-        if (!File.Exists(file) || !host.Membership.IsValid || !folder.HasLibvirt)
+        // A migration without --persistent brings no definition.
+        var runsHere = guest.Valid is { IsRunning: true, Host: var runner } && runner == Self && folder.HasProcess(guest.Name);
+        if (!File.Exists(file) && !runsHere || !host.Membership.IsValid || !folder.HasLibvirt)
         {
             states.Remove(guest.Uuid);
             return;
         }
         await TryNoteDefinitionAsync(guest);
         var (written, state) = (File.GetLastWriteTimeUtc(file), states.GetValueOrDefault(guest.Uuid));
-        if ((state.Written, state.Host, state.Run) != (written, guest.Valid.Host, guest.Valid.Run))
+        var record = (guest.Valid.Host, guest.Valid.Run, guest.Valid.Revision);
+        if ((state.Written, state.Record) != (written, record))
         {
-            states[guest.Uuid] = (written, guest.Valid.Host, guest.Valid.Run, host.Clock.GetTimestamp(), false);
+            states[guest.Uuid] = (written, record, host.Clock.GetTimestamp(), false);
             return;
         }
         var isOwn = (guest.Valid.Host ?? Self) == Self;
@@ -37,7 +42,7 @@ sealed class LocalTidying(
         {
             return;
         }
-        var isHandled = isOwn ? await TrySaveEditsAsync(guest) : await TryRemoveLeftoverAsync(guest);
+        var isHandled = isOwn ? await TrySaveEditsAsync(guest) && await TryDefineAsync(guest) : await TryRemoveLeftoverAsync(guest);
         states[guest.Uuid] = state with { IsHandled = isHandled };
     }
 
@@ -100,6 +105,33 @@ sealed class LocalTidying(
     }
 
     string Self => host.Membership.Identity.Name;
+
+    /// <summary>Gives libvirt the pool's definition if it has none, or an unedited copy of an earlier revision.</summary>
+    /// <returns>False if a later attempt may succeed.</returns>
+    async Task<bool> TryDefineAsync(RegisteredGuest guest)
+    {
+        if (folder.Manager is not null || File.Exists(folder.DefinitionOf(guest.Name)) && !(receivesGuests && local.IsOutdated(guest)))
+        {
+            return true;
+        }
+        try
+        {
+            // The guest may have moved, or got a newer revision, since the last scan.
+            guest = await store.ReadAsync(guest.Volume);
+            if (guest.Record is { IsMoving: false, Outside: null } record && (record.Host ?? Self) == Self
+                && (await local.FindAsync(guest) is null || local.IsOutdated(guest) && await local.IsPlainCopyAsync(guest)))
+            {
+                await local.DefineAsync(guest, new GuestNotes());
+            }
+            return true;
+        }
+        catch (Refusal refused)
+        {
+            // Health reports what keeps the guest from being defined here.
+            DiagnosticLog.Tasks.Debug($"guest '{guest.Name}' was not defined: {refused.Message}");
+            return refused.Code is RefusalCode.Invalid or RefusalCode.Conflict or RefusalCode.Unsupported;
+        }
+    }
 
     GuestRecord? WithThisHost(RegisteredGuest guest)
     {

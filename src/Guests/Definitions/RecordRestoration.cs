@@ -111,6 +111,7 @@ sealed class RecordRestoration(
         return await store.ChangeAsync(guest, now =>
         {
             RunDisks.RequireSameRun(judged, now);
+            RequireClaim(now);
             var record = now.Record is { IsRollingBack: false } ? now.Valid : now.Record ?? judged;
             notes.Kept.Add(kept.Keep(record));
             // The run id identifies this rollback, so that a repeated command recognizes the disks that it has replaced.
@@ -129,6 +130,7 @@ sealed class RecordRestoration(
         var portable = DefinitionOf(guest, archive, notes);
         return store.ChangeAsync(guest, async now =>
         {
+            RequireClaim(now);
             if (now.Record is not { IsRollingBack: true } before)
             {
                 throw Refusal.Conflict($"guest '{now.Name}' is not being rolled back any more. Repeat the command.");
@@ -143,6 +145,9 @@ sealed class RecordRestoration(
             };
         });
     }
+
+    /// <summary>H35: the store checks the claim of a step that has an attempt.</summary>
+    static void RequireClaim(RegisteredGuest now) => ClaimRules.RefuseClaimed(now.Attempt is null ? now.Record?.Claims : null, now.Name);
 
     async Task<GuestRecord> NewRecordAsync(GuestArchive archive, DomainXml portable, GuestNotes notes)
     {

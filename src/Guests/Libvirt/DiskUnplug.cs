@@ -14,7 +14,7 @@ sealed class DiskUnplug(
     /// <exception cref="Refusal">The running guest has not released the disk.</exception>
     public async Task<PlugDiskReply> RunAsync(UnplugDiskRequest request)
     {
-        await definitions.RefreshAsync(request.Domain);
+        var warnings = await definitions.RefreshAsync(request.Domain);
         var all = await host.Volumes.ReadAsync();
         var typed = (request.Disk ?? "").Trim();
         var live = await host.Libvirt.CurrentAsync(request.Domain ?? "");
@@ -54,7 +54,7 @@ sealed class DiskUnplug(
         {
             await metadata.RecordAsync(live.Uuid);
         }
-        return removed;
+        return removed with { Warnings = warnings };
     }
 
     /// <summary>A snapshot that is also below another of the guest's disks stays open, so no poll shows that it was unplugged.</summary>

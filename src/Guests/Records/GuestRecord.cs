@@ -77,6 +77,9 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>The command that completes the revert or deletion for which <see cref="IsRollingBack"/> is set.</summary>
     public string? Unfinished { get; init; }
 
+    /// <summary>H35: the operations that have the guest. They are stored from pool version 3 on.</summary>
+    public IReadOnlyList<GuestClaim>? Claims { get; init; }
+
     /// <summary>H25: the recent attempts to restart the guest, oldest first. Earlier releases drop them, which is harmless.</summary>
     public IReadOnlyList<RestartAttempt>? Restarts { get; init; }
 

@@ -14,7 +14,7 @@ sealed partial class GuestDefinitions
         table.Add<Sources>(async step => step.Definitions is { } many ? new() { Sources = await sources.OwnOfEachAsync(many) }
             : new(Disks: await sources.OwnAsync(DomainXml.Parse(step.Xml ?? ""), withWriters: step.Guest.Length > 0)));
         table.Add<Use>(async step => new(Use: Guid.TryParse(step.Guest, out var uuid) ? sources.OwnUse(uuid) : null));
-        table.Add<Users>(async step => new() { Users = await inventory.UsersAsync() });
+        table.Add<Users>(async step => new() { Users = await inventory.UsersAsync(step.Names) });
         table.Add<DefinitionStep.Records>(async _ => new() { Records = await inventory.RecordsAsync() });
         table.Add<Holders>(async step => new() { Holders = await Restarts.HeldDisks.OwnAsync(DomainXml.Parse(step.Xml), step.Fence) });
         table.Add<Renewing>(async _ => new(Names: Restarts.Silence.Renewing()) { Gone = await Restarts.Silence.GoneAsync() });
@@ -46,6 +46,8 @@ sealed partial class GuestDefinitions
 
         table.Add<RecordStep.Read>((_, guest, notes) => records.DescribeAsync(guest, notes));
         table.Add<RecordStep.Check>((_, guest, notes) => records.DescribeAsync(guest, notes));
+        table.Add<RecordStep.Claim>((step, guest, _) => records.ChangeClaimsAsync(guest, held => ClaimRules.Take(held, step)));
+        table.Add<RecordStep.Release>((step, guest, _) => records.ChangeClaimsAsync(guest, held => ClaimRules.Release(held, step)));
         table.Add<RecordStep.PutSnapshot>(records.PutSnapshotAsync);
         table.Add<RecordStep.DropSnapshot>(records.DropSnapshotAsync);
         table.Add<RecordStep.ReadArchive>(records.ReadArchiveAsync);

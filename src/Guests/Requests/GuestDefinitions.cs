@@ -50,7 +50,7 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         inventory = new(host, store, sources, others, silence, folder);
         export = new(host.Membership.Identity.Name, sources, runs, local, gate, folder);
         autostart = new(host, store, runs, local, folder);
-        tidying = new(host, store, local, registration, autostart, folder);
+        tidying = new(host, store, local, registration, autostart, folder, restarts.Receives);
         var (memory, unregistered) = (new SavedMemory(host, store, folder), new UnregisteredFirmware(host, poolDisks, folder));
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, memory, unregistered, folder);
         Obstacles = new(host, locator, saved, folder);
@@ -59,7 +59,7 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
         var removal = new LocalRemoval(host, restoration, local, kept, folder);
         table = new(locator, doubles);
-        AddHandlers(new RecordSteps(host, store, inventory, export, removal, tidying, folder));
+        AddHandlers(new RecordSteps(host, store, inventory, export, removal, tidying, local, memory, folder));
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
         var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, Restarts.Halted, folder);
         var settings = new GuestSettings(host, store, folder);
@@ -160,23 +160,17 @@ sealed partial class GuestDefinitions : IGuestDefinitions
 
     /// <summary>Replaces the outdated definition of a guest that runs on this host. Call this before a disk is removed.</summary>
     /// <remarks>Pacemaker starts a guest from the published XML, and leaves libvirt's stored definition as it is.</remarks>
-    public async Task RefreshAsync(string? guest)
+    /// <returns>The warnings for the user, as of edits that are replaced.</returns>
+    public async Task<IReadOnlyList<string>?> RefreshAsync(string? guest)
     {
         var published = LibvirtFiles.In(folder.Location, "*.xml").Find(one => one.Name == guest || $"{one.Uuid}" == guest);
         if (published is null || !folder.HasProcess(published.Name)
             || LibvirtFiles.TryRead(folder.DefinitionOf(published.Name)) is not { } stored || stored.Uuid != published.Uuid)
         {
-            return;
+            return null;
         }
         var current = (await Steps.FindAsync($"{stored.Uuid}"))?.Revision;
-        if (current is null || current == PortableXml.RevisionOf(stored))
-        {
-            return;
-        }
-        foreach (var warning in (await Steps.DefineAsync($"{stored.Uuid}")).Warnings ?? [])
-        {
-            host.Log.Warn(warning);
-        }
+        return current is null || current == PortableXml.RevisionOf(stored) ? null : (await Steps.DefineAsync($"{stored.Uuid}")).Warnings;
     }
 
     /// <summary>Saves a disk that was just added to a libvirt domain, or removed from it.</summary>

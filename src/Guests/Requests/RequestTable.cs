@@ -16,7 +16,7 @@ sealed class RequestTable(GuestLocator locator, GuestDoubles doubles)
         Func<T, RegisteredGuest, GuestNotes, Task<DefinitionStepReply>> handler, Func<T, Task<DefinitionStepReply>>? unregistered = null)
         where T : DefinitionStep => Add<T>(async step => await locator.FindAsync(step.Guest, step.Direct) switch
         {
-            { Own: { } own } => await handler(step, own, new()),
+            { Own: { } own } => await handler(step, HeldBy(step.Attempt, own), new()),
             { Node: { } node } => await OtherDomains.PassOnAsync(node, step),
             _ => await (unregistered ?? throw GuestLocator.NotRegistered(step.Guest, step.Direct))(step),
         });
@@ -45,9 +45,15 @@ sealed class RequestTable(GuestLocator locator, GuestDoubles doubles)
         var found = await locator.FindAsync(guest) ?? throw GuestLocator.NotRegistered(guest);
         if (found.Own is { } own)
         {
-            return await recordSteps[step.GetType()](step, own, new());
+            return await recordSteps[step.GetType()](step, HeldBy(step.Attempt, own), new());
         }
         await using var node = new NodeClient(found.Node!);
         return await node.RecordStepAsync(guest, step);
+    }
+
+    static RegisteredGuest HeldBy(Guid? attempt, RegisteredGuest guest)
+    {
+        ClaimRules.Require(guest.Record?.Claims, attempt, guest.Name);
+        return guest with { Attempt = attempt };
     }
 }

@@ -15,6 +15,9 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
 
     public string Name => GuestLabel.NameOf(Volume);
 
+    /// <summary>H35: each change through this object is refused unless that attempt still has its claim.</summary>
+    public Guid? Attempt { get; init; }
+
     /// <summary>The guest as a word of a command of spm.</summary>
     public string Word => Shell.Guest(Name, Uuid);
 
@@ -131,6 +134,7 @@ sealed class DefinitionStore(AttachmentService disks)
                 {
                     hasVolume = true;
                     var now = guest with { Record = await GuestRecord.ReadAsync(table) };
+                    ClaimRules.Require(now.Record?.Claims, guest.Attempt, guest.Name);
                     if (await change(now) is { } next && next != now.Record)
                     {
                         next = AllowedHosts.Bind(next, now.Record?.Host);
@@ -142,7 +146,8 @@ sealed class DefinitionStore(AttachmentService disks)
                             return now.Record!.WriteAsync(table);
                         });
                     }
-                    return seen[guest.Volume.Uuid] = now;
+                    seen[guest.Volume.Uuid] = now with { Attempt = null };
+                    return now;
                 });
             }
             catch (Refusal busy) when (!hasVolume && busy.Code == RefusalCode.Conflict && host.Clock.GetElapsedTime(began) < BusyTimeout)

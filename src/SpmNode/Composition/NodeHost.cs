@@ -124,7 +124,7 @@ static class NodeHost
         using var local = ApiSocket.Open(SocketPlace.OfApi(options.State), options.AdminGroup, log);
         var peers = domain.Peers;
         var self = local is null ? url : LocalSocket.AddressOf(SocketPlace.OfApi(options.State));
-        var disks = new DiskService(domain.Service, self, () => HostDomains.Read().Nodes, new GuestOperations(self));
+        var disks = new DiskService(domain.Service, self, () => HostDomains.Read().Nodes, new GuestOperations());
         var health = new HealthWatch(
             new NodePoolSource(domain.Service, peers?.Others, disks), domain.Service.History.Note, hooks.RunAsync, ThisHost.BootClock);
         metrics.Health = () => health.Last;

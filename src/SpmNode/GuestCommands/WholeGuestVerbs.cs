@@ -31,9 +31,10 @@ static class WholeGuestVerbs
     public static Command Delete()
     {
         var disks = new Option<bool>("--disks") { Description = "also delete its writable disks, except those that another guest uses" };
+        var force = new Option<bool>("--force") { Description = "delete the disks despite unsaved edits, or a host that does not answer" };
         var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
         var command = new Command("delete", "Delete a stopped guest from the pool and from the libvirt of every host. Prompts for "
-            + "confirmation.") { guest, disks, yes, request, url, json };
+            + "confirmation.") { guest, disks, force, yes, request, url, json };
         command.SetAction(async (parsed, stop) =>
         {
             var (call, withDisks) = (CallOf(parsed, stop), parsed.GetValue(disks));
@@ -44,7 +45,8 @@ static class WholeGuestVerbs
             }
             // A repetition with a request id must send the same request, also with --yes.
             var confirmed = parsed.GetValue(request) is null ? shown?.Guest.Disks : null;
-            var reply = await call.RunAsync("deleting", new DeleteGuestRequest(withDisks, confirmed) { Disk = NameIn(parsed) });
+            var deletion = new DeleteGuestRequest(withDisks, confirmed, parsed.GetValue(force) ? true : null) { Disk = NameIn(parsed) };
+            var reply = await call.RunAsync("deleting", deletion);
             call.Print(reply, $"deleted guest '{reply.Guest?.Name}'");
         });
         return command.In(DomainScope.Home);

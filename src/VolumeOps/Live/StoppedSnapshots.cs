@@ -40,7 +40,8 @@ sealed class StoppedSnapshots(
             }
         }
         var tops = await Task.WhenAll(disks.Select((disk, index) => marking.OverlayAsync(
-            new NewLayer(disk.Uuid, (index == 0 ? TopOf(asked) : null) ?? RandomIdentity.Guid(choice), 0), disk, mark)));
+            new NewLayer(disk.Uuid, TopOf(index == 0 ? asked : asked with { Volume = disk.Name }) ?? RandomIdentity.Guid(choice), 0),
+            disk, mark)));
         await conclusion.NameSnapshotAsync(tops[0]);
         return tops[0].Uuid;
     }

@@ -8,7 +8,6 @@ namespace OvirtSpm.Workflows.Backups;
 /// <param name="format">From <c>--as</c>, or null.</param>
 sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSource content, string? alias, string? format)
 {
-    readonly RequestIds ids = new(0, Guid.NewGuid());
 
     /// <summary>Whether this host's libvirt definitions follow a disk that returns in another of its domains.</summary>
     public bool UpdatesLibvirt { get; init; }
@@ -87,7 +86,7 @@ sealed class DiskRestore(WorkflowContext context, BackupManifest backup, ImageSo
     }
 
     CreateVolumeRequest NewVolume(string? name, string? formerFormat = null) =>
-        new(NewUuid(), null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: ids.Next());
+        new(NewUuid(), null, 0, format ?? (formerFormat == "raw" ? "raw" : "cow"), name, Request: context.NewId());
 
     async Task<VolumeReply> RecreateAsync(RestoreTarget target, RestorePlan.Recreate plan)
     {

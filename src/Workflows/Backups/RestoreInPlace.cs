@@ -28,6 +28,8 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
             return await new GuestRestore(context, source, copyName: null).RunAsync(url);
         }
         RequireNamed(guest);
+        await using var claim = new RestoreClaim(context, node.Address, uuid);
+        guest = await claim.TakeAsync();
         if (guest.Name != name)
         {
             context.Note($"guest '{guest.Name}' was named '{name}' in that backup, and keeps its present name");
@@ -38,7 +40,7 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
         List<string> kept = [];
         if (guest.State == DefinitionReply.Moving)
         {
-            kept.AddRange(await BeginAsync(node));
+            kept.AddRange(await BeginAsync(node, claim));
             await EndUploadsAsync();
         }
         // Verifying may have taken hours.
@@ -48,11 +50,13 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
         await RequireSpaceAsync(steps, url);
         if (key is null)
         {
-            kept.AddRange(await BeginAsync(node));
+            kept.AddRange(await BeginAsync(node, claim));
         }
         try
         {
-            guest = await ReplaceAsync(node, steps, url, guest);
+            claim.IsSettled = false;
+            guest = await ReplaceAsync(node, claim, steps, url, guest);
+            claim.IsSettled = true;
         }
         catch (Exception)
         {
@@ -112,9 +116,9 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
     }
 
     /// <returns>The files in which the node has kept the present definition and firmware.</returns>
-    async Task<IReadOnlyList<string>> BeginAsync(NodeClient node)
+    async Task<IReadOnlyList<string>> BeginAsync(NodeClient node, RestoreClaim claim)
     {
-        var (record, kept) = await node.Steps.BeginRollbackAsync(uuid, archive.Format());
+        var (record, kept) = await node.Steps.For(claim.Attempt).BeginRollbackAsync(uuid, archive.Format());
         var attempt = GuestRecord.Parse(record)?.Run ?? Guid.NewGuid();
         key = $"{attempt}";
         return kept;
@@ -168,16 +172,15 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
     /// <summary>A disk may have been given to another guest since the backup.</summary>
     async Task RefuseSharedDisksAsync(IEnumerable<RestorePlan.Replace> replacements)
     {
-        foreach (var inDomain in replacements.GroupBy(one => one.Home, one => one.Disk))
+        var disks = replacements.Select(one => (one.Home.Url!, DiskSummary.Of(one.Home.Volumes)
+            .FirstOrDefault(disk => disk.Top.Volume == one.Disk.Volume) ?? new(one.Disk, []))).ToList();
+        var users = await OtherUsers.ReadAsync(context, disks, archive.Definition.Uuid);
+        foreach (var (_, disk) in disks)
         {
-            var others = new OtherUsers(context, inDomain.Key.Url!, inDomain.Key.Volumes, name, archive.Definition.Uuid);
-            foreach (var disk in inDomain)
+            if (users.Of(disk) is { } user)
             {
-                if (await others.FindAsync(disk) is { } user)
-                {
-                    throw Refusal.Conflict($"the disk '{disk.Alias ?? disk.Volume}' cannot be replaced: guest '{user}' uses it too. "
-                        + "Detach it there, or restore a copy with --name.");
-                }
+                throw Refusal.Conflict($"the disk '{disk.Name}' cannot be replaced: guest '{user}' uses it too. Detach it there, or "
+                    + "restore a copy with --name.");
             }
         }
     }
@@ -210,15 +213,16 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
     }
 
     async Task<DefinitionReply> ReplaceAsync(
-        NodeClient node, List<(ArchivedDisk Disk, RestorePlan? Plan)> steps, string? url, DefinitionReply before)
+        NodeClient node, RestoreClaim claim, List<(ArchivedDisk Disk, RestorePlan? Plan)> steps, string? url, DefinitionReply before)
     {
         Dictionary<string, VolumeReply> restored = [];
         foreach (var (disk, plan) in steps)
         {
             if (plan is not null)
             {
+                await claim.ReadAsync();
                 using var content = await source.OpenAsync(disk);
-                var restore = new DiskRestore(context, source.ManifestOf(disk)!, content, alias: null, format: null)
+                var restore = new DiskRestore(claim.Context, source.ManifestOf(disk)!, content, alias: null, format: null)
                 {
                     NewUuid = () => GuestSource.NewUuid(KeyOf(disk)),
                 };
@@ -231,7 +235,7 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
         }
         List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
         var data = await source.ConnectAsync(archive.Definition, restored, domains, isCopy: false);
-        var after = await node.Steps.EndRollbackAsync(uuid, data);
+        var after = await node.Steps.For(claim.Attempt).EndRollbackAsync(uuid, data);
         foreach (var id in before.Disks.Except(after.Disks))
         {
             var alias = volumes.Find(volume => volume.DiskId == id && VolumePart.IsTop(volume))?.Alias;

@@ -1,3 +1,4 @@
+using OvirtSpm.Formats.Journal;
 using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Workflows.Context;
@@ -8,6 +9,12 @@ sealed record WorkflowContext(ConnectNode Connect)
 {
     /// <summary>H9: opens clients for the steps on a guest's record, whose XML and firmware state the user may not see.</summary>
     public ConnectNode ConnectAsNode { get; init; } = Connect;
+
+    /// <summary>Null unless a node runs an operation on a whole guest.</summary>
+    public OwnNode? Own { get; init; }
+
+    /// <summary>R24: makes the request id of a step. Under a claim, it belongs to the attempt (H35).</summary>
+    public Func<string> NewId { get; init; } = () => new RequestIds(0, Guid.NewGuid()).Next();
 
     /// <summary>The domains that the operation may consider besides the one that it was given.</summary>
     public DomainSet Domains { get; init; } = new([]);
@@ -40,6 +47,19 @@ sealed record WorkflowContext(ConnectNode Connect)
     /// <summary>A node that was started without the host's settings has only its own domain.</summary>
     public WorkflowContext WithDomainAt(string url) =>
         Domains.NameAt(url) is not null ? this : this with { Domains = new([new DomainNode(DomainSet.First, url)]) };
+
+    public WorkflowContext ForAttempt(Guid attempt) => this with { NewId = new RequestIds(RequestId.AttemptHost, attempt).Next };
+
+    /// <summary>Reads from the domain of a node.</summary>
+    public async Task<T> ReadAsync<T>(string url, IPoolRequest<T> request, CancellationToken stop = default)
+    {
+        if (Own?.Url == url)
+        {
+            return await Own.Service.AskAsync(request, null, stop);
+        }
+        await using var node = Connect(url);
+        return await node.AskAsync(request, null, stop).WaitAsync(stop);
+    }
 
     public void Note(string text) => Progress.Note(text);
 

@@ -14,8 +14,7 @@ static class DependentGuests
     public static async Task<IReadOnlyList<DefinedGuestReply>> OnHostAsync(INodeService node, DiskSummary disk)
     {
         var self = node.Status().Name;
-        var volumes = disk.Snapshots.Where(snapshot => snapshot.Disk is null || snapshot.Disk == disk.Top.Disk).Append(disk.Top)
-            .Select(one => one.Volume).ToList();
+        var volumes = disk.OwnVolumes;
         if (node.Definitions is not { } definitions)
         {
             // A local domain has no records, and its guests name the volumes in their paths.
@@ -24,7 +23,7 @@ static class DependentGuests
             var byName = named.GroupBy(one => one.Domain.Name);
             return [.. byName.Select(same => new DefinedGuestReply(same.Key, self) { State = same.Last().State })];
         }
-        var users = await new DefinitionSteps(definitions.StepAsync).UsersAsync();
+        var users = await new DefinitionSteps(definitions.StepAsync).UsersAsync(volumes);
         return
         [
             .. users.Where(user => user.Disks.Any(used => volumes.Contains(used.Volume ?? ""))).Select(user =>

@@ -20,6 +20,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         SnapshotGuestRequest => "guest-snapshot",
         DeleteGuestSnapshotRequest => "guest-merge",
         RevertGuestRequest => "guest-revert",
+        HoldGuestRequest => "guest-restore",
         _ => null,
     };
 
@@ -69,7 +70,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         {
             IsIdempotent = isIdempotent, Clock = context.Clock,
         };
-        var task = await failover.RunAsync(id ?? DiskSteps.NewId(), async attempt =>
+        var task = await failover.RunAsync(id ?? context.NewId(), async attempt =>
         {
             var begun = await begin(attempt!);
             context.OnStep(begun.Task);

@@ -46,13 +46,20 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         {
             throw Refusal.Invalid($"'{id}' is not a request id such as {DiskSteps.NewId()}. Correct it, or omit it.");
         }
-        if (await new RepeatedRequests(own).FindAsync(request) is { } earlier)
-        {
-            return earlier;
-        }
-        var task = await StartAsync(caller, context, own, request);
         try
         {
+            var task = request is GuestRequest whole ? await guests.TryForwardAsync(ForGuests(context), whole) : null;
+            if (task is null && await new RepeatedRequests(own).FindAsync(request) is { } earlier)
+            {
+                return earlier;
+            }
+            task ??= await StartAsync(caller, context, own, request);
+            if (request is HoldGuestRequest)
+            {
+                // A node that stops no longer answers its own polls.
+                await board.EndOf(task.Task);
+                task = board.Find(task.Task) ?? task;
+            }
             task = waits ? await new DiskRunner(context, own).FollowAsync(task) : task;
             return request is CreateDiskRequest created ? await WarnOfNamesakeAsync(caller, task, created.Name.Trim()) : task;
         }
@@ -145,26 +152,31 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
             MoveDiskRequest => await TryFindNameAsync(own, request.Disk),
             _ => null,
         };
+        var guest = request is GuestRequest whole ? await guests.CheckAsync(ForGuests(ContextOf(caller)), whole) : null;
         var (subject, goal) = request switch
         {
             CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
             MoveDiskRequest asked => (asked.Disk, asked.To),
-            GuestRequest asked => (await guests.CheckAsync(ContextOf(caller), asked), $"{RequestDigest.Of(asked with { Disk = "" })}"),
+            GuestRequest asked => (guest!.Guest.Name, $"{RequestDigest.Of(asked with { Disk = "" })}"),
             DrainDomainRequest asked => (node.Status().Domain, string.Join(' ', (asked.To ?? []).Order())),
             DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
             _ => (request.Disk, ""),
         };
         var digest = $"{RequestId.UuidOf($"{node.Status().Domain}\n{kind}\n{subject}\n{goal}"):N}"[..16];
-        var others = await PoolHosts.TasksAsync(ContextOf(caller), own, host => host.DiskTasksAsync());
-        if (others.Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal)) is { } same)
+        var id = TaskId.OfSequence(HostId, digest);
+        var same = guest?.Claims is not null ? await guests.FindEqualAsync(ForGuests(ContextOf(caller)), guest, (GuestRequest)request, id)
+            : (await PoolHosts.TasksAsync(ContextOf(caller), own, host => host.DiskTasksAsync()))
+                .Find(other => !other.HasEnded && other.Task.EndsWith(digest, StringComparison.Ordinal));
+        if (same is not null)
         {
             return same;
         }
+        // H37: a host that has given up waiting for this one may have done the work by now.
+        request.Abandoned.ThrowIfCancellationRequested();
         foreach (var expired in details.Keys.Where(task => board.Find(task) is null))
         {
             details.TryRemove(expired, out _);
         }
-        var id = TaskId.OfSequence(HostId, digest);
         var begun = board.Begin(id, kind, subject, null, (bar, stop) => WorkAsync(caller, request, id, bar, stop));
         name = request is GuestRequest ? TaskList.SubjectOf(subject, SnapshotOf(request)) : name;
         board.SetSubject(id, name);
@@ -203,7 +215,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         await using var own = context.Connect(self);
         try
         {
-            var result = request is GuestRequest whole ? await guests.RunAsync(context, whole)
+            var result = request is GuestRequest whole ? await guests.RunAsync(ForGuests(context), whole, id)
                 : (await new DiskRunner(context, own).RunAsync(request)).Result;
             await new RepeatedRequests(own).FinishAsync(request, result);
             return result ?? new object();
@@ -223,6 +235,9 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
             throw;
         }
     }
+
+    WorkflowContext ForGuests(WorkflowContext context) =>
+        (context with { Domains = readDomains(), Own = new(node, self) }).WithDomainAt(self);
 
     TaskReply WithDetails(TaskReply task) => task with { Details = details.GetValueOrDefault(task.Task)?.Details ?? new([]) };
 

@@ -11,11 +11,8 @@ sealed record PlacedDisk(DomainNode Domain, DiskSummary Summary, IReadOnlyList<V
 
     public string Id => Top.DiskId;
 
-    public async Task<SnapshotsReply> SnapshotsAsync(WorkflowContext context, bool? withInternal = null)
-    {
-        await using var node = context.Connect(Domain.Url);
-        return await node.AskAsync(new ListSnapshotsRequest(Top.Volume, withInternal));
-    }
+    public Task<SnapshotsReply> SnapshotsAsync(WorkflowContext context, bool? withInternal = null) =>
+        context.ReadAsync(Domain.Url, new ListSnapshotsRequest(Top.Volume, withInternal));
 
     /// <summary>Runs an operation on this disk to its end.</summary>
     public async Task<TaskReply> RunAsync(WorkflowContext context, DiskRequest request)
@@ -42,7 +39,8 @@ sealed class PoolDisks
     public bool IsComplete => Array.TrueForAll(domains, domain => domain.Failure is null);
 
     public static async Task<PoolDisks> ReadAsync(WorkflowContext context, TimeSpan? timeout = null) => new(await DomainQuery.AskAsync(
-        context.Connect, context.Domains.All, node => node.AskAsync(ListVolumesRequest.WithoutSizes), timeout ?? DomainQuery.ScanTimeout));
+        context.Domains.All, (domain, stop) => context.ReadAsync(domain.Url, ListVolumesRequest.WithoutSizes, stop),
+        timeout ?? DomainQuery.ScanTimeout, DomainQuery.ProbeOf(context.Connect)));
 
     /// <returns>The disks and templates with this id. Only a template may be in several domains.</returns>
     public List<PlacedDisk> WithId(string id) =>

@@ -50,7 +50,7 @@ sealed class SharedInstant(WorkflowContext context) : IAsyncDisposable
     {
         nodes.Add(context.Connect(url));
         var node = await nodes[^1].OnAsync(on);
-        tasks.Add(new RunningGuest(context, node, await node.BeginAsync(work with { Id = Guid.NewGuid() })));
+        tasks.Add(new RunningGuest(context, node, await node.BeginAsync(work with { Id = work.Id ?? Guid.NewGuid() })));
         context.OnStep(tasks[^1].Reply.Task);
         return await AdvanceAsync(tasks[^1], 0);
     }

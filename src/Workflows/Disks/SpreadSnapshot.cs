@@ -1,7 +1,11 @@
+using OvirtSpm.Formats.Journal;
+using OvirtSpm.VolumeOps.Live;
+
 namespace OvirtSpm.Workflows.Disks;
 
 /// <summary>H13: gives a guest's disks one snapshot, in whichever domains they are.</summary>
-sealed class SpreadSnapshot(WorkflowContext context, string name)
+/// <param name="steps">H35: a request id for each disk. If they are given, only the snapshots that they have taken are removed.</param>
+sealed class SpreadSnapshot(WorkflowContext context, string name, IReadOnlyList<string>? steps = null)
 {
     /// <exception cref="Refusal">A disk has such a snapshot.</exception>
     public void RefuseTakenName(IEnumerable<PlacedDisk> disks)
@@ -20,19 +24,20 @@ sealed class SpreadSnapshot(WorkflowContext context, string name)
         // A running guest does not have a disk that was added for its next start.
         var parts = disks.Zip(writers).GroupBy(one => (one.First.Domain.Url, Writer: one.Second), one => one.First).ToList();
         var running = parts.FindAll(part => part.Key.Writer is not null);
+        var ids = new Queue<string>(steps ?? [.. disks.Select(_ => context.NewId())]);
         List<TaskReply> done = [];
         if (running.Count > 1)
         {
             await using var instant = new SharedInstant(context);
-            var work = new GuestWork.Snapshot(name, quiesce);
-            var tasks = await instant.TakeAsync(
-                [.. running.Select(part => (part.Key.Url, $"{part.Key.Writer}", work with { Disks = VolumesOf(part) }))]);
+            var tasks = await instant.TakeAsync([.. running.Select(part => (part.Key.Url, $"{part.Key.Writer}",
+                new GuestWork.Snapshot(name, quiesce) { Disks = VolumesOf(part), Id = RequestId.UuidOf(ids.Dequeue()) }))]);
             done.AddRange(await Task.WhenAll(tasks.Select(task => task.FollowAsync())));
             parts.RemoveAll(running.Contains);
         }
         foreach (var part in parts)
         {
-            done.Add(await part.First().RunAsync(context, new SnapshotDiskRequest(name, quiesce, VolumesOf(part)[1..])));
+            var request = new SnapshotDiskRequest(name, quiesce, VolumesOf(part)[1..]) { Request = ids.Dequeue() };
+            done.Add(await part.First().RunAsync(context, request));
         }
         return done[0] with { Guest = done.Select(task => task.Guest).FirstOrDefault(guest => guest is not null) };
     }
@@ -41,7 +46,7 @@ sealed class SpreadSnapshot(WorkflowContext context, string name)
     public async Task RemoveAsync(IEnumerable<string> ids)
     {
         var now = await PoolDisks.ReadAsync(context);
-        foreach (var disk in ids.Select(now.Find).OfType<PlacedDisk>().Where(Has))
+        foreach (var disk in ids.Select(now.Find).OfType<PlacedDisk>().Where(HasOwn))
         {
             await disk.RunAsync(context, new DeleteSnapshotRequest(name));
         }
@@ -53,7 +58,8 @@ sealed class SpreadSnapshot(WorkflowContext context, string name)
     {
         try
         {
-            await new SpreadSnapshot(context with { Stop = CancellationToken.None }, name).RemoveAsync(disks.Select(disk => disk.Id));
+            await new SpreadSnapshot(context with { Stop = CancellationToken.None }, name, steps)
+                .RemoveAsync(disks.Select(disk => disk.Id));
             return true;
         }
         catch (Refusal failed)
@@ -66,4 +72,18 @@ sealed class SpreadSnapshot(WorkflowContext context, string name)
     static string[] VolumesOf(IEnumerable<PlacedDisk> disks) => [.. disks.Select(disk => disk.Top.Volume)];
 
     bool Has(PlacedDisk disk) => disk.Summary.Snapshots.Any(snapshot => DiskSummary.SnapshotName(snapshot) == name);
+
+    /// <summary>The UUID of the volume above a snapshot follows from the request that has taken it.</summary>
+    bool HasOwn(PlacedDisk disk)
+    {
+        var layers = disk.Summary.Snapshots.Prepend(disk.Top).ToList();
+        var at = layers.FindIndex(1, snapshot => DiskSummary.SnapshotName(snapshot) == name);
+        return at > 0 && steps?.Any(id => TopsOf(id, layers[at].Volume).Contains(Guid.Parse(layers[at - 1].Volume))) != false;
+    }
+
+    Guid?[] TopsOf(string id, string volume) =>
+    [
+        StoppedSnapshots.TopOf(new VolumeChange.CreateSnapshot(name) { Volume = volume, Request = id }),
+        RequestId.OverlayOf(RequestId.OperationOf(RequestId.UuidOf(id)), Guid.Parse(volume)),
+    ];
 }

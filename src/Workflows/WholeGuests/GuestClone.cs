@@ -21,7 +21,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
     public async Task<DefinitionReply> RunAsync()
     {
         var pool = await PoolDisks.ReadAsync(context);
-        var copy = await original.AskAsync(null, node => node.Steps.FindAsync(name));
+        var copy = await original.Own.Steps.FindAsync(name);
         if (copy is null or { State: DefinitionReply.Damaged })
         {
             copy = await CreateAsync(pool);
@@ -33,7 +33,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         }
         if (request.Restart)
         {
-            copy = await original.AskAsync(null, node => node.SetGuestAsync(name, new(Restart: true)));
+            copy = await original.Own.Service.GuestControl!.SetAsync(name, new(Restart: true));
             original.Report(copy);
         }
         var taken = pool.All.Select(disk => disk.Top.Alias).ToHashSet();
@@ -41,11 +41,14 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         {
             await using var node = context.Connect(disk.Domain.Url);
             var target = disk.Name[..^Staging.AliasOf("", Key).Length];
-            await node.AskAsync(new VolumeChange.Rename(CopiedDefinition.DiskName(name, target, taken)) { Volume = disk.Top.Volume });
+            var rename = new VolumeChange.Rename(CopiedDefinition.DiskName(name, target, taken)) { Volume = disk.Top.Volume };
+            await FailoverOf(node).RunAsync(() => node.AskAsync(rename));
         }
-        await original.TryDefineAsync(null, copy.Uuid);
+        await original.TryDefineAsync(copy.Uuid);
         return copy;
     }
+
+    FailoverWait FailoverOf(NodeClient node) => new([node], context.Progress, context.Stop) { WaitsInAnyPool = true };
 
     bool IsStaged(PlacedDisk disk) => disk.Name.EndsWith(Staging.AliasOf("", Key), StringComparison.Ordinal);
 
@@ -62,7 +65,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         {
             throw Refusal.Conflict($"guest '{original.Name}' has no writable disk in the pool.");
         }
-        if (await original.FindSavingHostAsync(drives[0].Disk) is { } host)
+        if (original.Reply is { State: DefinitionReply.Saved, Host: var host })
         {
             throw Refusal.Conflict($"guest '{original.Name}' was not cloned, because it is saved on '{host}', so its disks lack what is in "
                 + "its memory. Start it there, and shut it down.");
@@ -74,8 +77,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         try
         {
             await CopyAsync(drives, pool);
-            var now = await WholeGuest.ReadAsync(context, original.Url, $"{original.Reply.Uuid}");
-            if (now.Record.Run != original.Record.Run)
+            if ((await original.RereadAsync()).Record.Run != original.Record.Run)
             {
                 throw Refusal.Conflict($"guest '{original.Name}' was not cloned, because it was started or changed meanwhile.");
             }
@@ -87,7 +89,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         }
         // Two machines must not share the secrets of a TPM.
         var cloned = new GuestArchive(definition, archive.Firmware.Part(FirmwareState.Nvram)) { Settings = archive.Settings?.ForCopy() };
-        var copy = await home.Steps.RestoreAsync(name, cloned.Format());
+        var copy = await FailoverOf(home).RunAsync(() => home.Steps.RestoreAsync(name, cloned.Format()));
         original.Report(copy);
         return copy;
     }
@@ -119,6 +121,8 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
 
     async Task DeleteLeftoversAsync(WorkflowContext output, List<string> domains)
     {
+        // H35: only under the claim do all staged disks of this name belong to attempts that have ended.
+        await original.RereadAsync();
         foreach (var url in domains)
         {
             await using var node = context.Connect(url);
@@ -134,12 +138,15 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
             var (drive, disk) = drives[done];
             var template = disk.Summary.Snapshots.Prepend(disk.Top).Last().Parent;
             var wanted = new CreateVolumeRequest(
-                Staging.NewUuid(), null, 0, disk.Top.Format, Staging.AliasOf(drive.Target, Key), Request: DiskSteps.NewId(),
+                Staging.NewUuid(), null, 0, disk.Top.Format, Staging.AliasOf(drive.Target, Key), Request: context.NewId(),
                 Parent: template, Source: disk.Top.Volume, Unique: true, Flat: disk.Top.Flat == true);
             context.Progress.Step = ((double)done / drives.Count, 1.0 / drives.Count);
             await using var node = context.Connect(disk.Domain.Url);
-            context.OnStep(wanted.Request!);
-            var copy = await node.AskAsync(wanted, context.Progress, context.Stop);
+            var copy = await FailoverOf(node).RunAsync(wanted.Request, id =>
+            {
+                context.OnStep(id!);
+                return node.AskAsync(wanted with { Request = id }, context.Progress, context.Stop);
+            });
             RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, CopiedDefinition.DiskName(name, drive.Target, taken));
         }
     }

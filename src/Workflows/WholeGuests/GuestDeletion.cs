@@ -1,10 +1,11 @@
+using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
-using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
 /// <summary>Deletes a stopped guest: its disks if that is asked for, its definitions on all hosts, and last its record.</summary>
-sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGuestRequest request)
+/// <param name="command">The command that completes the deletion.</param>
+sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGuestRequest request, string command)
 {
     public async Task RunAsync()
     {
@@ -16,8 +17,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
         }
         else
         {
-            var command = $"spm guest delete {guest.Word}{(request.Disks ? " --disks" : "")}";
-            await guest.ChangeDisksAsync(command, await guest.FindHostAsync(), await ChooseDisksAsync(), new DeleteDiskRequest());
+            await guest.ChangeDisksAsync(command, await ChooseDisksAsync(), new DeleteDiskRequest());
         }
         await UndefineEverywhereAsync();
         await guest.StepAsync(new RecordStep.Delete());
@@ -28,7 +28,9 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
     {
         var pool = await PoolDisks.ReadAsync(context);
         // Without its disks, a guest can be deleted although a domain is lost.
-        var disks = request.Disks ? guest.Reply.Disks.Select(pool.Find).OfType<PlacedDisk>() : guest.Reply.Disks.SelectMany(pool.WithId);
+        var ids = guest.Reply.Disks;
+        List<PlacedDisk> disks = [.. request.Disks ? ids.Select(pool.Find).OfType<PlacedDisk>() : ids.SelectMany(pool.WithId)];
+        var users = await OtherUsers.ReadAsync(context, disks.Select(disk => (disk.Domain.Url, disk.Summary)), guest.Reply.Uuid);
         var (chosen, notes) = (new List<PlacedDisk>(), new List<string>());
         foreach (var disk in disks)
         {
@@ -36,7 +38,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             {
                 throw Refusal.Conflict($"guest '{guest.Name}' was not deleted, because it also has disk '{disk.Name}' by now.");
             }
-            var user = await guest.FindOtherUserAsync(disk);
+            var user = users.Of(disk.Summary);
             if (user is not null || !request.Disks)
             {
                 notes.Add($"disk '{disk.Name}' stays in the pool{(user is null ? "" : $", because guest '{user}' uses it too")}");
@@ -47,9 +49,31 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             notes.AddRange(disk.Neighbors.Where(volume => volume.Alias?.StartsWith(prefix, StringComparison.Ordinal) == true).Select(kept =>
                 $"the content from before a restore stays in the pool. Delete it with 'spm disk delete {Shell.Name(kept.Alias!)}'"));
         }
+        // A repetition completes what was checked before its first disk.
+        if (chosen is not [] && request.Force != true && guest.Reply.Unfinished != command)
+        {
+            await RequireKnownUsersAsync(users);
+        }
         chosen = await CheckUnusedAsync(chosen);
         notes.ForEach(context.Note);
         return chosen;
+    }
+
+    /// <summary>H34: a disk may have been detached in order to keep it, or given to another guest.</summary>
+    async Task RequireKnownUsersAsync(OtherUsers users)
+    {
+        var gone = await guest.FindGoneHostsAsync();
+        var anyway = $"To delete the disks that 'spm guest info {guest.Word}' shows anyway, add --force.";
+        if (users.Silent.Except(gone).FirstOrDefault() is { } silent)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was not deleted, because '{silent}' does not answer, and may use its disks. "
+                + $"Start that host's node, and repeat the command. {anyway}");
+        }
+        if (guest.UnsavedOn.Except(gone).FirstOrDefault() is { } editor)
+        {
+            throw Refusal.Conflict($"guest '{guest.Name}' was not deleted, because its edits on '{editor}' could not be saved, and may "
+                + $"have detached a disk. Run 'spm guest register {guest.Word}' there, and repeat the command. {anyway}");
+        }
     }
 
     /// <summary>H33: finds before the first change what the SPM would refuse at a later disk.</summary>
@@ -63,7 +87,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             var running = (await node.HostsAsync()).Where(host => host.State == "live").Select(host => (int?)host.HostId).ToList();
             foreach (var layer in OwnLayersOf(disk))
             {
-                var now = await node.AskAsync(new GetVolumeRequest(layer.Volume));
+                var now = await context.ReadAsync(disk.Domain.Url, new GetVolumeRequest(layer.Volume));
                 if (ActiveHost.Of(now).FirstOrDefault(user => user.HostId is null || running.Contains(user.HostId)) is { } user)
                 {
                     guest.RequireDataInPool("deleted");
@@ -119,15 +143,16 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
 
     async Task<(List<string> Silent, List<string> Refusals)> AskHostsAsync(RecordStep step)
     {
-        var hosts = (await guest.AskAsync(null, node => node.HostsAsync())).Where(host => host.Url is [_, ..])
+        var hosts = (await guest.Own.Service.HostsAsync()).Where(host => host.Url is [_, ..])
             .ToLookup(host => host.MayAnswer(), host => host.Name);
         var (silent, refusals) = (hosts[false].Except(hosts[true]).ToList(), new List<string>());
-        async Task<IReadOnlyList<DefinitionReply>> AskAsync(NodeClient node) =>
-            [(await node.RecordStepAsync($"{guest.Reply.Uuid}", step)).Record.Guest];
-
-        var replies = await PoolHosts.CollectAsync(context.ConnectAsNode, guest.Url, hosts[true], AskAsync, (host, failed) =>
+        foreach (var (host, reply, failed) in await guest.StepOnAsync(hosts[true], step))
         {
-            if (failed.Code == RefusalCode.Conflict)
+            if (reply is not null)
+            {
+                guest.Report(reply.Record.Guest);
+            }
+            else if (failed!.Code == RefusalCode.Conflict)
             {
                 refusals.Add($"on '{host}', {failed.Message}");
             }
@@ -136,8 +161,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             {
                 silent.Add(host);
             }
-        });
-        replies.ForEach(guest.Report);
+        }
         return (silent, refusals);
     }
 }

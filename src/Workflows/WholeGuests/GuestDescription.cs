@@ -16,7 +16,8 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
     /// <summary>A domain or host that does not answer only leaves gaps.</summary>
     public async Task<GuestInfoReply> InfoAsync()
     {
-        var (unfit, judged) = (FindUnfitAsync(), guest.AskAsync(null, node => node.DefinitionsAsync(all: true)));
+        await using var own = context.ConnectAsNode(guest.Own.Url);
+        var (unfit, judged) = (FindUnfitAsync(), own.DefinitionsAsync(all: true));
         var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
         var list = await GuestSnapshotList.ReadAsync(context, guest, id => pool.WithId(id).FirstOrDefault());
         var drives = await Task.WhenAll(guest.Record.Drives.Select(drive => DescribeAsync(drive, pool, list)));
@@ -50,7 +51,7 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         {
             return unfit;
         }
-        foreach (var host in (await new HostLoads(context, guest.Url).ReadAsync(guest.Reply.Uuid)).Where(host => host.MayAnswer()))
+        foreach (var host in (await new HostLoads(context, guest.Own.Url).ReadAsync(guest.Reply.Uuid)).Where(host => host.MayAnswer()))
         {
             var objection = guest.Reply.Restart == true ? host.Load?.Objection : null;
             if ((host.Load is null ? "it does not answer, or lacks the guest's domain" : host.Load.Lack ?? objection) is { } why)

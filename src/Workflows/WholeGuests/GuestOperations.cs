@@ -1,14 +1,36 @@
 using OvirtSpm.Guests.Records;
+using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
-/// <summary>Runs the changes of a whole guest.</summary>
-/// <param name="self">The address of this node's API.</param>
-sealed class GuestOperations(string self) : IGuestOperations
+/// <summary>Runs the changes of a whole guest, on its own host and under its claim.</summary>
+sealed class GuestOperations : IGuestOperations
 {
-    public async Task<string> CheckAsync(WorkflowContext context, GuestRequest request)
+    /// <summary>The guest's host answers once its task has begun, for which it may have to ask a silent host.</summary>
+    static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(15);
+
+    public async Task<TaskReply?> TryForwardAsync(WorkflowContext context, GuestRequest request)
+    {
+        // A restore runs where its backups are. A repeated deletion finds no guest, and is answered from the journal.
+        if (request is HoldGuestRequest || await WholeGuest.TryReadAsync(context, request.Disk) is not { } guest
+            || await guest.FindOtherHostAsync() is not { } host)
+        {
+            return null;
+        }
+        try
+        {
+            await using var node = context.Connect(guest.Own.Url, ForwardTimeout).Toward($"{host.HostId}");
+            return await node.BeginAsync(request with { Request = request.Request ?? DiskSteps.NewId() });
+        }
+        catch (Refusal away) when (!guest.IsRunning && (away.Code == RefusalCode.Unavailable || away.Reason == GuestRequest.NotRegistered))
+        {
+            return null;
+        }
+    }
+
+    public async Task<GuestRecordReply> CheckAsync(WorkflowContext context, GuestRequest request)
     {
         switch (request)
         {
@@ -22,18 +44,67 @@ sealed class GuestOperations(string self) : IGuestOperations
             case RevertGuestRequest { Snapshot: null } or DeleteGuestSnapshotRequest { Snapshot: null }:
                 throw Refusal.Invalid("specify the snapshot as 'snapshot'.");
         }
-        return (await WholeGuest.ReadAsync(context, self, request.Disk, new RecordStep.Check())).Name;
+        return (await context.Own!.Definitions.StepAsync(request.Disk, new RecordStep.Check())).Record;
     }
 
-    public async Task<VolumeReply?> RunAsync(WorkflowContext context, GuestRequest request)
+    public Task<TaskReply?> FindEqualAsync(WorkflowContext context, GuestRecordReply guest, GuestRequest request, string task)
     {
-        context = context.WithDomainAt(self);
-        var guest = await WholeGuest.ReadAsync(context, self, request.Disk);
-        // H34: a disk that virsh has just attached or detached belongs to the guest's newest definition.
-        if (await guest.SaveEditsAsync())
+        var found = new WholeGuest(context, guest);
+        return new ClaimTaking(context, ClaimOf(found, request, task)).FindEqualAsync(found, isRunning: false);
+    }
+
+    public async Task<VolumeReply?> RunAsync(WorkflowContext context, GuestRequest request, string task)
+    {
+        var record = (await WholeGuest.ReadAsync(context, request.Disk)).Record;
+        var claim = ClaimOf(new(context, record), request, task);
+        context = context.ForAttempt(claim.Attempt);
+        var (taking, guest) = (new ClaimTaking(context, claim), new WholeGuest(context, record));
+        while (guest is { Record.Claims: not null, Attempt: null })
         {
-            guest = await WholeGuest.ReadAsync(context, self, $"{guest.Reply.Uuid}");
+            if (await taking.FindEqualAsync(guest, isRunning: true) is { } same)
+            {
+                await using var node = context.Connect(guest.Own.Url);
+                return (await new DiskRunner(context, node).FollowAsync(same)).Result;
+            }
+            guest = await taking.TryTakeAsync(guest, changesDisks: request is not DeleteGuestRequest { Disks: false });
         }
+        var isSettled = false;
+        try
+        {
+            var top = await CarryOutAsync(context, guest, request, claim.Command);
+            isSettled = true;
+            return top;
+        }
+        catch (Refusal refused) when (RequestDeduplicator.IsDefinitive(refused))
+        {
+            isSettled = true;
+            throw;
+        }
+        finally
+        {
+            await guest.TryReleaseAsync(isSettled);
+        }
+    }
+
+    static GuestClaim ClaimOf(WholeGuest guest, GuestRequest request, string task)
+    {
+        var command = request switch
+        {
+            CloneGuestRequest clone => $"guest clone {guest.Word} {Shell.Name(clone.Name.Trim())}",
+            DeleteGuestRequest deletion => $"guest delete {guest.Word}{(deletion.Disks ? " --disks" : "")}",
+            SnapshotGuestRequest snapshot => $"snapshot create --guest {guest.Word} --name {Shell.Word(snapshot.Name.Trim())}",
+            DeleteGuestSnapshotRequest merge => $"snapshot delete --guest {guest.Word} {Shell.Name(merge.Snapshot.Trim())}",
+            RevertGuestRequest revert => $"snapshot revert --guest {guest.Word} {Shell.Name(revert.Snapshot.Trim())}",
+            _ => $"guest restore DIRECTORY {guest.Word} --in-place",
+        };
+        return new(DiskRunner.SequenceOf(request)!, (request as HoldGuestRequest)?.Attempt ?? Guid.NewGuid(), $"spm {command}",
+            guest.Own.Host, guest.Own.Service.Status().Domain, task, (request as CloneGuestRequest)?.Name.Trim());
+    }
+
+    static async Task<VolumeReply?> CarryOutAsync(WorkflowContext context, WholeGuest guest, GuestRequest request, string command)
+    {
+        // H34: a disk that virsh has just attached or detached belongs to the guest's newest definition.
+        guest = request is HoldGuestRequest ? guest : await guest.SaveEditsAsync();
         var (result, top) = (guest.Reply, (VolumeReply?)null);
         switch (request)
         {
@@ -41,7 +112,7 @@ sealed class GuestOperations(string self) : IGuestOperations
                 result = await new GuestClone(context, guest, clone).RunAsync();
                 break;
             case DeleteGuestRequest deletion:
-                await new GuestDeletion(context, guest, deletion).RunAsync();
+                await new GuestDeletion(context, guest, deletion, command).RunAsync();
                 break;
             case SnapshotGuestRequest snapshot:
                 guest = await new GuestSnapshots(context, guest).DropLostAsync();
@@ -50,12 +121,26 @@ sealed class GuestOperations(string self) : IGuestOperations
             case DeleteGuestSnapshotRequest merge:
                 await new GuestSnapshots(context, guest).DeleteAsync(merge);
                 break;
+            case RevertGuestRequest revert:
+                result = await new GuestRevert(context, guest, revert, command).RunAsync();
+                break;
             default:
-                guest = await new GuestSnapshots(context, guest).DropLostAsync();
-                result = await new GuestRevert(context, guest, (RevertGuestRequest)request).RunAsync();
+                await AwaitRestoreAsync(context, guest, request.Abandoned);
                 break;
         }
         context.Progress.Change(details => details with { Changed = true, Guest = result with { Warnings = null, Kept = null } });
         return top;
+    }
+
+    static async Task AwaitRestoreAsync(WorkflowContext context, WholeGuest guest, CancellationToken abandoned)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.Stop, abandoned);
+        await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        context.Stop.ThrowIfCancellationRequested();
+        var now = await WholeGuest.ReadAsync(context, $"{guest.Reply.Uuid}");
+        if (now.Reply.State == DefinitionReply.Moving || now.Reply.Revision == guest.Reply.Revision)
+        {
+            throw Refusal.Unknown($"the command that restored guest '{guest.Name}' has ended before it was complete.");
+        }
     }
 }

@@ -9,7 +9,8 @@ namespace OvirtSpm.Workflows.WholeGuests;
 
 /// <summary>H33: gives a stopped guest the disks, definition and firmware state of a snapshot.</summary>
 /// <remarks>The record blocks starts meanwhile, so a repetition may revert each disk again.</remarks>
-sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestRequest request)
+/// <param name="command">The command that completes the revert.</param>
+sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestRequest request, string command)
 {
     readonly string name = request.Snapshot.Trim();
 
@@ -18,22 +19,22 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         guest.RequireStopped("reverted");
         guest.RequireDataInPool("reverted");
         var pool = await PoolDisks.ReadAsync(context);
-        var snapshot = (await GuestSnapshotList.ReadAsync(context, guest, pool.Find)).Get(name);
+        var list = await GuestSnapshotList.ReadAsync(context, guest, pool.Find, withInternal: request.DropInternalSnapshots != true);
+        var snapshot = list.Get(name, list.All(pool));
         if (snapshot.State == GuestSnapshotReply.Incomplete)
         {
             throw Refusal.Conflict($"guest '{guest.Name}' was not reverted, because some of its disks lack snapshot '{name}'. "
                 + "'spm snapshot revert DISK SNAPSHOT' reverts a single disk.");
         }
+        var users = await OtherUsers.ReadAsync(context, snapshot.Disks.Select(disk => (disk.Domain.Url, disk.Summary)), guest.Reply.Uuid);
         foreach (var disk in snapshot.Disks)
         {
-            await CheckAsync(disk);
+            Check(disk, list.Chains[disk], users);
         }
         var archive = await PrepareAsync(await guest.ReadArchiveAsync(name), snapshot);
-        var host = await guest.FindHostAsync();
-        await guest.ChangeDisksAsync($"spm snapshot revert --guest {guest.Word} {Shell.Name(name)}", host, snapshot.Disks,
-            new RevertDiskRequest(name, request.DropInternalSnapshots));
-        await DropLostEntriesAsync(snapshot);
-        var after = await guest.AskAsync(host, node => node.Steps.EndRollbackAsync($"{guest.Reply.Uuid}", archive.Format()));
+        await guest.ChangeDisksAsync(command, snapshot.Disks, new RevertDiskRequest(name, request.DropInternalSnapshots));
+        await DropLostEntriesAsync(list, snapshot);
+        var after = await guest.Own.Steps.For(guest.Attempt).EndRollbackAsync($"{guest.Reply.Uuid}", archive.Format());
         guest.Report(after);
         if (!snapshot.HasEntry)
         {
@@ -43,22 +44,21 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         {
             context.Note($"disk '{pool.Find(id)?.Name ?? id}' was added after the snapshot, so it is detached, and stays in the pool");
         }
-        await guest.TryDefineAsync(host, after.Uuid);
+        await guest.TryDefineAsync(after.Uuid);
         return after;
     }
 
     /// <summary>Finds before the first change what the SPM would refuse at a later disk.</summary>
-    async Task CheckAsync(PlacedDisk disk)
+    void Check(PlacedDisk disk, SnapshotsReply chain, OtherUsers users)
     {
         if (disk.Top.Protected == true)
         {
             throw DiskProtection.Refuse(disk.Name, disk.Top.Volume, "cannot be reverted");
         }
-        if (await guest.FindOtherUserAsync(disk) is { } user)
+        if (users.Of(disk.Summary) is { } user)
         {
             throw Refusal.Conflict($"disk '{disk.Name}' cannot be reverted, because guest '{user}' uses it too. Detach it there first.");
         }
-        var chain = await disk.SnapshotsAsync(context, withInternal: request.DropInternalSnapshots != true);
         var newer = chain.Snapshots.TakeWhile(one => one.Name != name).ToList();
         if (newer.Find(one => disk.Neighbors.Count(volume => volume.Parent == one.Volume) > 1) is { } shared)
         {
@@ -108,13 +108,14 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
     }
 
     /// <summary>The reverts have deleted the newer snapshots. A disk that was added since keeps its own.</summary>
-    async Task DropLostEntriesAsync(FoundSnapshot snapshot)
+    async Task DropLostEntriesAsync(GuestSnapshotList before, FoundSnapshot snapshot)
     {
-        var now = await GuestSnapshotList.ReadAsync(context, guest, (await PoolDisks.ReadAsync(context)).Find);
         var reverted = snapshot.Disks.Select(disk => disk.Id).ToHashSet();
         foreach (var entry in guest.Record.Snapshots.Where(entry => entry.Disks?.Keys.Any(reverted.Contains) != false))
         {
-            if (!now.Get(entry.Name).Disks.Any(disk => reverted.Contains(disk.Id)))
+            var kept = before.Get(entry.Name).Disks.Where(disk => reverted.Contains(disk.Id))
+                .SelectMany(disk => before.Chains[disk].Snapshots.SkipWhile(one => one.Name != name));
+            if (!kept.Any(one => one.Name == entry.Name))
             {
                 await guest.StepAsync(new RecordStep.DropSnapshot(entry.Name));
             }

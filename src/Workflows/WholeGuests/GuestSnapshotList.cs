@@ -16,11 +16,11 @@ sealed class GuestSnapshotList(WholeGuest guest, IReadOnlyDictionary<PlacedDisk,
     public IReadOnlyDictionary<PlacedDisk, SnapshotsReply> Chains => chains;
 
     /// <param name="find">Returns the disk with an id, or null.</param>
-    public static async Task<GuestSnapshotList> ReadAsync(WorkflowContext context, WholeGuest guest, Func<string, PlacedDisk?> find)
+    public static async Task<GuestSnapshotList> ReadAsync(
+        WorkflowContext context, WholeGuest guest, Func<string, PlacedDisk?> find, bool? withInternal = null)
     {
-        var ids = guest.Reply.Disks.Union(guest.Record.Snapshots.SelectMany(entry => entry.Disks?.Keys ?? []));
-        var disks = ids.Select(find).OfType<PlacedDisk>().ToList();
-        var chains = await Task.WhenAll(disks.Select(disk => disk.SnapshotsAsync(context)));
+        var disks = guest.DiskIds.Select(find).OfType<PlacedDisk>().ToList();
+        var chains = await Task.WhenAll(disks.Select(disk => disk.SnapshotsAsync(context, withInternal)));
         return new(guest, disks.Zip(chains).ToDictionary());
     }
 
@@ -51,8 +51,10 @@ sealed class GuestSnapshotList(WholeGuest guest, IReadOnlyDictionary<PlacedDisk,
         return [.. Enumerable.Reverse(entries).Select(OfEntry).Concat(plain.Select(OfDisks)).OrderByDescending(one => one.Taken)];
     }
 
-    public FoundSnapshot Get(string name) => Without([]).Find(one => one.Name == name) ?? throw Refusal.NotFound(
-        $"guest '{guest.Name}' has no snapshot '{name}'. 'spm snapshot list --guest {guest.Word}' shows its snapshots.");
+    /// <param name="among">By default, the lost entries count too.</param>
+    public FoundSnapshot Get(string name, List<FoundSnapshot>? among = null) =>
+        (among ?? Without([])).Find(one => one.Name == name) ?? throw Refusal.NotFound(
+            $"guest '{guest.Name}' has no snapshot '{name}'. 'spm snapshot list --guest {guest.Word}' shows its snapshots.");
 
     public SnapshotReply? Of(PlacedDisk disk, string name) => chains[disk].Snapshots.FirstOrDefault(one => one.Name == name);
 

@@ -19,31 +19,37 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         {
             record = (await guest.StepAsync(new RecordStep.DropSnapshot(entry.Name, entry.Disks))).Record;
         }
-        return new(context, guest.Url, record);
+        return new(context, record, guest.Attempt);
     }
 
     /// <returns>The new top of the first disk.</returns>
     public async Task<VolumeReply?> TakeAsync(string name, string quiesce)
     {
-        var snapshot = new SpreadSnapshot(context, name);
+        // H37: only the host of a running guest has its present firmware state.
+        if (guest.IsRunning && guest.Reply.Host != guest.Own.Host)
+        {
+            throw Refusal.Unavailable($"no snapshot was taken, because guest '{guest.Name}' runs on '{guest.Reply.Host}', whose node does "
+                + "not answer, or it has just moved there. Repeat the command once 'spm health' has no problem with that host.");
+        }
         if (guest.Record.Snapshots.FirstOrDefault(entry => entry.Name == name) is { } earlier)
         {
-            await snapshot.RemoveAsync(earlier.Disks is null ? guest.Reply.Disks : throw Refusal.Conflict(
+            var interrupted = new SpreadSnapshot(context, name, earlier.Steps);
+            await interrupted.RemoveAsync(earlier.Disks is null ? guest.Reply.Disks : throw Refusal.Conflict(
                 $"guest '{guest.Name}' already has a snapshot '{name}'. Choose another name, or delete that snapshot."));
         }
         var disks = await ReadDisksAsync();
+        var steps = guest.Attempt is null ? null : disks.ConvertAll(_ => context.NewId());
+        var snapshot = new SpreadSnapshot(context, name, steps);
         snapshot.RefuseTakenName(disks);
-        if (await guest.FindSavingHostAsync(disks[0]) is not null)
+        if (guest.Reply.State == DefinitionReply.Saved)
         {
             context.Warn($"guest '{guest.Name}' is saved, and the snapshot lacks its memory, so a revert is like a power cut");
         }
-        // Only the host of a running guest has its present firmware state.
-        var host = guest.IsRunning ? guest.Reply.Host : await guest.FindHostAsync();
-        await guest.StepAsync(new RecordStep.PutSnapshot(name), host);
+        await guest.StepAsync(new RecordStep.PutSnapshot(name, Steps: steps));
         try
         {
             var done = await snapshot.TakeAsync(disks, quiesce);
-            await CompleteAsync(name, host);
+            await CompleteAsync(name);
             context.Progress.Change(details => details with { Instant = done.Guest });
             return done.Result;
         }
@@ -96,14 +102,14 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
             : [.. guest.Reply.Disks.Select(pool.Get)];
     }
 
-    async Task CompleteAsync(string name, string? host)
+    async Task CompleteAsync(string name)
     {
         Dictionary<string, DateTimeOffset> times = [];
         foreach (var disk in await ReadDisksAsync())
         {
             times[disk.Id] = GuestSnapshotList.LatestTimeOf(await disk.SnapshotsAsync(context));
         }
-        var after = (await guest.StepAsync(new RecordStep.PutSnapshot(name, times), host)).Record;
+        var after = (await guest.StepAsync(new RecordStep.PutSnapshot(name, times))).Record;
         if (after.Run != guest.Record.Run || !after.Guest.Disks.ToHashSet().SetEquals(guest.Reply.Disks))
         {
             throw Refusal.Conflict($"no snapshot was taken, because guest '{guest.Name}' was started or changed meanwhile. Try again.");

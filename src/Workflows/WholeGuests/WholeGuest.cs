@@ -1,17 +1,14 @@
 using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Store;
-using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
-/// <summary>A registered guest as an operation has found it, and the steps on its record.</summary>
-/// <param name="url">A node of any shared domain. It passes the steps to the domain that has the record.</param>
-sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply record)
+/// <summary>A registered guest as an operation in a node has found it, and the steps on its record.</summary>
+/// <param name="attempt">H35: the attempt that has claimed the guest. Each step is refused once it has lost that claim.</param>
+sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? attempt = null)
 {
-    static readonly TimeSpan HostTimeout = TimeSpan.FromSeconds(5);
-
     public GuestRecordReply Record => record;
 
     public DefinitionReply Reply => record.Guest;
@@ -20,39 +17,74 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
 
     public string Word => Shell.Guest(Name, Reply.Uuid);
 
-    public string Url => url;
+    public OwnNode Own => context.Own!;
+
+    public Guid? Attempt => attempt;
 
     public bool IsRunning => Reply.State is DefinitionReply.Running or DefinitionReply.Stopping;
 
-    public static async Task<WholeGuest> ReadAsync(
-        WorkflowContext context, string url, string guest, RecordStep? step = null)
-    {
-        await using var node = context.ConnectAsNode(url);
-        return new(context, url, (await node.RecordStepAsync(guest, step ?? new RecordStep.Read())).Record);
-    }
+    /// <summary>The guest's writable disks, and those that it had at some snapshot.</summary>
+    public IEnumerable<string> DiskIds => Reply.Disks.Union(record.Snapshots.SelectMany(entry => entry.Disks?.Keys ?? []));
 
-    /// <returns>The guest's own host if its node answers; otherwise null, which stands for this host.</returns>
-    public async Task<string?> FindHostAsync()
+    /// <summary>The hosts on which <see cref="SaveEditsAsync"/> has left edits, or has failed.</summary>
+    public IReadOnlyList<string> UnsavedOn { get; private init; } = [];
+
+    public static async Task<WholeGuest> ReadAsync(WorkflowContext context, string guest) =>
+        new(context, (await context.Own!.Definitions.StepAsync(guest, new RecordStep.Read())).Record);
+
+    /// <returns>Null if the guest is not registered.</returns>
+    public static async Task<WholeGuest?> TryReadAsync(WorkflowContext context, string guest)
     {
         try
         {
-            await using var node = await context.ConnectAsNode(url, HostTimeout).OnAsync(Reply.Host);
-            return Reply.Host;
+            return await ReadAsync(context, guest);
         }
-        catch (Refusal silent) when (silent.Code is RefusalCode.Unavailable or RefusalCode.NotFound)
+        catch (Refusal unknown) when (unknown.Reason == GuestRequest.NotRegistered)
         {
             return null;
         }
     }
 
-    public async Task<T> AskAsync<T>(string? host, Func<NodeClient, Task<T>> ask)
+    /// <returns>The guest's own host, if that is another one whose node may answer.</returns>
+    public async Task<HostReply?> FindOtherHostAsync() => (Reply.Host ?? Own.Host) == Own.Host ? null
+        : (await Own.Service.HostsAsync()).FirstOrDefault(host => host.Name == Reply.Host && host.MayAnswer());
+
+    /// <returns>The names of the hosts that are fenced or confirmed dead.</returns>
+    public async Task<List<string>> FindGoneHostsAsync()
     {
-        await using var node = context.ConnectAsNode(url);
-        return await ask(await node.OnAsync(host));
+        var fenced = (await Own.Service.HostsAsync()).Where(host => host.Fenced == true).Select(host => host.Name);
+        return [.. fenced.Union((await Own.Steps.RenewingAsync()).Gone)];
     }
 
-    public Task<RecordStepReply> StepAsync(RecordStep step, string? host = null) =>
-        AskAsync(host, node => node.RecordStepAsync($"{Reply.Uuid}", step));
+    public Task<RecordStepReply> StepAsync(RecordStep step) => Own.Definitions.StepAsync($"{Reply.Uuid}", step with { Attempt = attempt });
+
+    /// <summary>Sends a step to several hosts. This one is called directly.</summary>
+    public async Task<List<Answer<string, RecordStepReply>>> StepOnAsync(IEnumerable<string> hosts, RecordStep step)
+    {
+        var others = PoolHosts.AskAsync(context.ConnectAsNode, Own.Url, hosts.Except([Own.Host]),
+            node => node.RecordStepAsync($"{Reply.Uuid}", step with { Attempt = attempt }));
+        var own = await DomainQuery.AskAsync(hosts.Intersect([Own.Host]), (_, _) => StepAsync(step), Timeout.InfiniteTimeSpan);
+        return [.. own, .. await others];
+    }
+
+    /// <exception cref="Refusal">The operation has lost its claim.</exception>
+    public async Task<WholeGuest> RereadAsync() => new(context, (await StepAsync(new RecordStep.Read())).Record, attempt);
+
+    /// <summary>A claim that stays is taken over by the next operation, because its task has ended.</summary>
+    public async Task TryReleaseAsync(bool isSettled)
+    {
+        try
+        {
+            if (attempt is not null)
+            {
+                await StepAsync(new RecordStep.Release(isSettled));
+            }
+        }
+        catch (Exception failed) when (Defects.IsExpected(failed))
+        {
+            DiagnosticLog.Tasks.Debug($"the claim on guest '{Name}' was not released: {failed.Message}");
+        }
+    }
 
     /// <param name="snapshot">Null, or a snapshot without an entry, for the present definition and firmware state.</param>
     public async Task<GuestArchive> ReadArchiveAsync(string? snapshot = null) =>
@@ -78,58 +110,46 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
         }
     }
 
-    /// <param name="disk">Any disk of the guest.</param>
-    /// <returns>The guest's host if that has its saved memory; otherwise null.</returns>
-    public async Task<string?> FindSavingHostAsync(PlacedDisk disk)
-    {
-        if (IsRunning || Reply.Host is not { } host)
-        {
-            return null;
-        }
-        var isSaved = false;
-        var users = await PoolHosts.CollectAsync(context.Connect, disk.Domain.Url, [host], node => node.DefinitionsAsync(disk.Top.Volume),
-            onFailure: (_, _) => isSaved = Reply.State == DefinitionReply.Saved);
-        return isSaved || users.Exists(user => user.Guest == Name && user.State == GuestUserReply.Saved) ? host : null;
-    }
-
-    /// <summary>H34: has the guest's own host save its edits now, before the record's definition is used elsewhere.</summary>
+    /// <summary>H34: has the guest's own host save its edits now, and note whether it has the guest's saved memory.</summary>
     /// <remarks>A guest that has never run has no host, so the hosts that have defined it are asked.</remarks>
-    /// <returns>Whether a host was asked, so that the record may have changed.</returns>
-    public async Task<bool> SaveEditsAsync()
+    /// <returns>The guest as it is afterwards.</returns>
+    public async Task<WholeGuest> SaveEditsAsync()
     {
         var editors = Reply.Host is { } own ? [own] : record.DefinedOn ?? [];
         if (Reply.State is DefinitionReply.Moving or DefinitionReply.Damaged || editors is [])
         {
-            return false;
+            return this;
         }
-        var hosts = (await AskAsync(null, node => node.HostsAsync())).Where(host => host.MayAnswer()).Select(host => host.Name);
-        await PoolHosts.CollectAsync<RecordStepReply>(context.ConnectAsNode, url, hosts.Intersect(editors),
-            async node => [await node.RecordStepAsync($"{Reply.Uuid}", new RecordStep.SaveEdits())]);
-        return true;
+        var hosts = (await Own.Service.HostsAsync()).Where(host => host.MayAnswer()).Select(host => host.Name);
+        var answers = await StepOnAsync([.. hosts.Intersect(editors)], new RecordStep.SaveEdits());
+        var unsaved = answers.Where(answer => answer.Value is null or { Record.HasEdits: true }).Select(answer => answer.Domain);
+        return new(context, (await RereadAsync()).Record, attempt) { UnsavedOn = [.. unsaved] };
     }
-
-    /// <inheritdoc cref="OtherUsers.FindAsync"/>
-    public Task<string?> FindOtherUserAsync(PlacedDisk disk) =>
-        new OtherUsers(context, disk.Domain.Url, disk.Neighbors, Name, Reply.Uuid).FindAsync(disk.Top);
 
     /// <summary>Blocks the guest's starts, and changes its disks. If the first is refused, the guest stays as it was.</summary>
     /// <param name="command">The command that completes the operation.</param>
-    public async Task ChangeDisksAsync(string command, string? host, IReadOnlyList<PlacedDisk> disks, DiskRequest change)
+    public async Task ChangeDisksAsync(string command, IReadOnlyList<PlacedDisk> disks, DiskRequest change)
     {
-        var blocked = (await StepAsync(new RecordStep.Block(command), host)).Record.Guest;
-        Report(blocked);
+        var now = await RereadAsync();
+        if ((now.Record.Run, now.Reply.Revision) != (record.Run, Reply.Revision))
+        {
+            throw Refusal.Conflict($"guest '{Name}' was started or changed meanwhile, so nothing was done. Repeat the command.");
+        }
+        Report((await StepAsync(new RecordStep.Block(command))).Record.Guest);
         var isUntouched = Reply.State != DefinitionReply.Moving;
         try
         {
             for (var done = 0; done < disks.Count; done++, isUntouched = false)
             {
+                // H36: only the SPM of the takeover refuses the steps of an attempt that has lost its claim.
+                await RereadAsync();
                 context.Progress.Step = ((double)done / disks.Count, 1.0 / disks.Count);
                 await disks[done].RunAsync(context with { Stop = CancellationToken.None }, change);
             }
         }
         catch (Refusal refused) when (isUntouched && VolumeOps.RequestDeduplicator.IsDefinitive(refused))
         {
-            await StepAsync(new RecordStep.Unblock(command), host);
+            await StepAsync(new RecordStep.Unblock(command));
             throw;
         }
         catch (Refusal)
@@ -153,11 +173,11 @@ sealed class WholeGuest(WorkflowContext context, string url, GuestRecordReply re
     }
 
     /// <summary>The operation has succeeded even if this fails.</summary>
-    public async Task TryDefineAsync(string? host, Guid guest)
+    public async Task TryDefineAsync(Guid guest)
     {
         try
         {
-            Report(await AskAsync(host, node => node.Steps.DefineAsync($"{guest}")));
+            Report(await Own.Steps.DefineAsync($"{guest}"));
         }
         catch (Refusal failed)
         {

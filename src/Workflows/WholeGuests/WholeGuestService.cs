@@ -17,7 +17,7 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
     public async Task<DefinitionReply> StartAnywhereAsync(Caller caller, string guest, StartGuestRequest request)
     {
         var context = ContextOf(caller);
-        var found = await WholeGuest.ReadAsync(context, self, guest);
+        var found = await WholeGuest.ReadAsync(context, guest);
         var (reply, loads) = (found.Reply, new HostLoads(context, self) { NeedsAdmission = caller.Role < Role.Admin });
         // Its own host also explains why a blocked or damaged guest cannot start.
         var host = found.IsRunning || reply.State is DefinitionReply.Moving or DefinitionReply.Damaged ? reply.Host
@@ -30,7 +30,7 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
     {
         try
         {
-            var found = await WholeGuest.ReadAsync(ContextOf(caller), self, guest);
+            var found = await WholeGuest.ReadAsync(ContextOf(caller), guest);
             await (found.Reply.Host == node.Status().Name ? Task.CompletedTask : found.SaveEditsAsync());
         }
         catch (Refusal refused)
@@ -40,12 +40,31 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         }
     }
 
-    public async Task DropLostSnapshotsAsync(Caller caller, string guest)
+    public async Task<IReadOnlyList<string>> PushRevisionAsync(Caller caller, string guest)
     {
         var context = ContextOf(caller);
+        if (await WholeGuest.TryReadAsync(context, guest) is not { } found || await found.FindOtherHostAsync() is not { Name: var host })
+        {
+            return [];
+        }
+        var (_, warnings, failure) = (await PoolHosts.AskAsync(context.Connect, self, [host], async there =>
+            (await there.RecordStepAsync(guest, new RecordStep.Read())).Record.IsDefinedHere
+                ? (await there.Steps.DefineAsync(guest)).Warnings : null))[0];
+        return failure is null ? [.. (warnings ?? []).Select(warning => $"on '{host}', {warning}")]
+            : [$"libvirt on '{host}' may keep the former definition until the guest's next start: {failure.Message}"];
+    }
+
+    public async Task PrepareUnregisterAsync(Caller caller, string guest)
+    {
+        var context = ContextOf(caller);
+        if (await WholeGuest.TryReadAsync(context, guest) is not { } found)
+        {
+            return;
+        }
+        await new ClaimTaking(context, new("", Guid.Empty, "", "", "", Task: "")).FindEqualAsync(found, isRunning: false);
         try
         {
-            await new GuestSnapshots(context, await WholeGuest.ReadAsync(context, self, guest)).DropLostAsync();
+            await new GuestSnapshots(context, found).DropLostAsync();
         }
         catch (Refusal refused)
         {
@@ -67,18 +86,19 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
             return null;
         }
         var context = ContextOf(caller);
-        if (await TryReadAsync(context, guest) is not { Reply.State: not (DefinitionReply.Moving or DefinitionReply.Damaged) } found)
+        if (await WholeGuest.TryReadAsync(context, guest) is not { } found
+            || found.Reply.State is DefinitionReply.Moving or DefinitionReply.Damaged)
         {
             return null;
         }
         var isOwn = (found.Reply.Host ?? node.Status().Name) == node.Status().Name;
         var mayRun = found.IsRunning || found.Reply is { State: DefinitionReply.Interrupted, Down: null };
         // A script may start the guest with virsh on the host on which it has changed the definition.
-        var host = isOwn || found.Record.IsDefinedHere && !mayRun ? null : await found.FindHostAsync();
-        if (host is not null)
+        var host = isOwn || found.Record.IsDefinedHere && !mayRun ? null : (await found.FindOtherHostAsync())?.Name;
+        if (host is not null && (await PoolHosts.AskAsync(context.Connect, self, [host], there => there.StatusAsync()))[0].Failure is null)
         {
-            await using var there = context.Connect(self);
-            return await change(await there.OnAsync(host)) with { Host = host };
+            await using var there = context.Connect(self).Toward(host);
+            return await change(there) with { Host = host };
         }
         if (mayRun && !isOwn)
         {
@@ -87,28 +107,17 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         }
         if (!mayRun && !(isOwn && found.Record.IsDefinedHere))
         {
-            await found.AskAsync(null, own => own.Steps.DefineAsync($"{found.Reply.Uuid}"));
+            await found.Own.Steps.DefineAsync($"{found.Reply.Uuid}");
         }
         return null;
-    }
-
-    async Task<WholeGuest?> TryReadAsync(WorkflowContext context, string guest)
-    {
-        try
-        {
-            return await WholeGuest.ReadAsync(context, self, guest);
-        }
-        catch (Refusal unknown) when (unknown.Reason == GuestRequest.NotRegistered)
-        {
-            return null;
-        }
     }
 
     async Task<GuestDescription> DescriptionAsync(Caller caller, string guest)
     {
         var context = ContextOf(caller);
-        return new(context, await WholeGuest.ReadAsync(context, self, guest));
+        return new(context, await WholeGuest.ReadAsync(context, guest));
     }
 
-    WorkflowContext ContextOf(Caller caller) => (DiskService.ContextOf(caller) with { Domains = readDomains() }).WithDomainAt(self);
+    WorkflowContext ContextOf(Caller caller) =>
+        (DiskService.ContextOf(caller) with { Domains = readDomains(), Own = new(node, self) }).WithDomainAt(self);
 }

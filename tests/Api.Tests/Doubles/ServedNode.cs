@@ -17,7 +17,7 @@ sealed class ServedNode : IAsyncDisposable
     {
         this.listener = listener;
         Url = $"http://{listener.LocalEndPoint}";
-        (doors ??= new()).Disks = new Workflows.Disks.DiskService(node, Url, () => new([]), new GuestOperations(Url));
+        (doors ??= new()).Disks = new Workflows.Disks.DiskService(node, Url, () => new([]), new GuestOperations());
         doors.Guests = new WholeGuestService(node, Url, () => new([]));
         app = ApiServer.Build(listener, node, settings: doors);
     }

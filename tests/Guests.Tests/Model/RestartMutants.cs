@@ -14,7 +14,7 @@ static class RestartMutants
             Project, "Runs/RestartNote.cs", "WantedGuest.Of(guest) is {",
             "WantedGuest.Of(guest with { Record = guest.Valid with { IsRunning = true } }) is {"),
         new("restart-checked-late", "H19: the hook attaches the disks before it checks the run",
-            Project, "Requests/GuestDefinitions.cs", "restart.RequireWanted(guest);", ""),
+            Project, "Requests/GuestDefinitions.Handlers.cs", "restart.RequireWanted(guest);", ""),
         new("restart-start-fences", "H20: the start of a restart fences like any other",
             Project, "Libvirt/PrepareCall.cs", "isRestart ? DiskClaims.Suspend() : null", "(IDisposable?)null"),
         new("life-ignored", "H20: a silent host that answers counts as down",

@@ -46,7 +46,7 @@ public sealed class OvirtImportTests : IAsyncLifetime
         host = new(machine = await SimulatedMachine.StartAsync("hosta", folder), "127.0.0.1", folder, $"{folder}/{Domain}");
         await host.DoAsync($"spm domain adopt --domain {folder}/{Domain} --io-timeout 2 --yes");
         await host.StartAsync(1);
-        await host.DoAsync("until spm status | grep '^pool version  *2'; do sleep 0.2; done");
+        await host.DoAsync("until spm status | grep '^pool version  *3'; do sleep 0.2; done");
     }
 
     public async ValueTask DisposeAsync()

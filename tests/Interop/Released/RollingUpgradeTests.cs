@@ -80,7 +80,7 @@ public sealed class RollingUpgradeTests
         await node.EndAsync();
         cluster.Program = CliSpm.Program;
         node = await node.RestartAsync();
-        await NodeCluster.WaitAsync("the version rises", async () => (await node.Client.StatusAsync()).PoolVersion == 2);
+        await NodeCluster.WaitAsync("the version rises", async () => (await node.Client.StatusAsync()).PoolVersion == 3);
         await node.EndAsync();
         var written = File.GetLastWriteTimeUtc(cluster.Lun);
 

@@ -26,8 +26,8 @@ public sealed class SeventhReleaseTests() : NumberedReleaseTests("803280df")
 
         foreach (var node in nodes)
         {
-            await NodeCluster.WaitAsync("the version rises", async () => (await node.Client.StatusAsync()).PoolVersion == 2);
-            Assert.Matches(@"pool version +2\n", (await CliSpm.RunAsync("status", "--url", node.Url)).Succeeded().Output);
+            await NodeCluster.WaitAsync("the version rises", async () => (await node.Client.StatusAsync()).PoolVersion == 3);
+            Assert.Matches(@"pool version +3\n", (await CliSpm.RunAsync("status", "--url", node.Url)).Succeeded().Output);
         }
         Assert.DoesNotContain(ProblemCode.Versions, (await CliSpm.RunAsync("health", "--json", "--url", spm.Url)).Output);
         await Task.WhenAll(nodes.Select(node => node.EndAsync()));

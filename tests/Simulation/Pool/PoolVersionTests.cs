@@ -36,13 +36,16 @@ public sealed class PoolVersionTests
 
         Last.Release = "1.6.0";
         Last.Start();
+        world.RunFor(Minutes);
+        Assert.Equal((1, 1), Stored);
+        UpgradeAll();
 
-        world.RunUntil(w => w.Hosts.All(host => HasJoined(host) && host.Node!.Membership.Version.Current == 2), Seconds(40), "the rise");
-        Assert.Equal((2, 2), Stored);
+        world.RunUntil(w => w.Hosts.All(host => HasJoined(host) && host.Node!.Membership.Version.Current == 3), Minutes, "the rise");
+        Assert.Equal((3, 3), Stored);
     }
 
     [Theory]
-    [InlineData("1.4.0")]
+    [InlineData("1.5.0")]
     [InlineData("1.2.0")]
     public void R41_a_stopped_member_only_holds_the_version_back_until_it_is_forgotten(string release)
     {
@@ -56,7 +59,7 @@ public sealed class PoolVersionTests
         world.RunFor(Minutes);
         Assert.Equal((1, 1), Stored);
         Assert.Null(Ask(world, new ForgetHostRequest($"{Last.Id}")));
-        world.RunUntil(_ => Stored == (2, 2), Seconds(15), "the rise");
+        world.RunUntil(_ => Stored == (3, 3), Seconds(15), "the rise");
     }
 
     [Theory]
@@ -114,16 +117,20 @@ public sealed class PoolVersionTests
     public void R41_a_further_domain_rises_only_after_the_main_one()
     {
         Settle();
+        UpgradeAll();
+        Settle();
         world.RunFor(Minutes);
         Assert.Equal((1, 1), Stored);
 
         Array.ForEach(world.Hosts, host => host.HasMainRisen = true);
-        world.RunUntil(_ => Stored == (2, 2), Seconds(15), "the rise");
+        world.RunUntil(_ => Stored == (3, 3), Seconds(15), "the rise");
     }
 
     private static bool HasJoined(PoolHost host) => host.IsUp && host.Node is { SpmRole: not null, Membership.IsValid: true };
 
     private void Settle() => world.RunUntil(w => IsFull(w) && w.Hosts.All(HasJoined), Minutes, "a pool of all hosts");
+
+    private void UpgradeAll() => Array.ForEach([.. world.Hosts.Where(host => host.Release != "1.6.0")], host => Restart(host, "1.6.0"));
 
     private void LeaveStoppedMember(string release)
     {

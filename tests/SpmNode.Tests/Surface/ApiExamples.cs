@@ -47,6 +47,7 @@ static class ApiExamples
         new SnapshotGuestRequest("monday"),
         new DeleteGuestSnapshotRequest("monday"),
         new RevertGuestRequest("monday"),
+        new HoldGuestRequest(Guid.Parse(Template)),
         new RecordStep.Read(),
         new AdvanceRequest(1),
         new GuestSettingsRequest(Restart: true, Order: 1),

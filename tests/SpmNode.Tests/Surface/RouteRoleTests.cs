@@ -66,6 +66,7 @@ public sealed class RouteRoleTests
         Mover POST /v1/transfers/{transfer}/memory
         Mover POST /v1/transfers/{transfer}/finish
         Mover DELETE /v1/tasks/{task}
+        Operator DELETE /v1/attempts/{attempt}
         Operator POST /v1/volumes
         Operator POST /v1/volumes/{volume}/extend
         Operator POST /v1/volumes/{volume}/refresh
@@ -157,6 +158,7 @@ public sealed class RouteRoleTests
         Admin POST /v1/definitions/{guest}/revert
         Admin POST /v1/definitions/{guest}/clones
         Admin POST /v1/definitions/{guest}/deletion
+        Admin POST /v1/definitions/{guest}/restore
         Admin POST /v1/definitions/{guest}/steps
         Operator POST /v1/definitions/{guest}/stop
         Operator DELETE /v1/definitions/{guest}/memory

@@ -28,8 +28,14 @@ sealed class BackupWorld : IAsyncDisposable
     /// <summary>The exports of a backup appear only after a while, as with an I/O thread before QEMU 9.</summary>
     public bool StagesBackups { get; set; }
 
+    /// <summary>False for a pool whose version is below 3.</summary>
+    public bool StoresClaims { get; set; } = true;
+
     /// <summary>A task has paused the running guests.</summary>
     public bool IsPaused { get; set; }
+
+    /// <summary>The hosts that are fenced or confirmed dead.</summary>
+    public List<string> GoneHosts { get; } = [];
 
     public List<string> ExportWarnings { get; } = [];
 

@@ -211,7 +211,8 @@ public sealed class GuestRestoreTests : IAsyncLifetime
     {
         await using var elsewhere = await BackupWorld.StartAsync();
         // The same position and domains give this guest the same disks.
-        await elsewhere.AddGuestAsync("other", 0);
+        var disk = (await elsewhere.AddGuestAsync("other", 0)).Disks["vda"];
+        elsewhere.Guests[0] = new("other", Guid.AllBitsSet) { Disks = { ["vda"] = disk } };
         elsewhere.Nodes[0].HostName = "host2";
         var url = elsewhere.Nodes[0].Url;
         world.Nodes[0].OtherHosts.Add(new(2, "host2", "live", 1, url, "hsm", 0, "none", null, 0, Maintenance: false, "node"));

@@ -12,10 +12,20 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() =>
         Task.FromResult<IReadOnlyList<DefinitionReply>>(world.Guests.ConvertAll(guest => guest.Describe()));
 
-    public async Task<DefinitionStepReply> StepAsync(DefinitionStep step)
+    public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => TestCommand.CallAsync(step, () => AnswerAsync(step));
+
+    public Task<RecordStepReply> StepAsync(string guest, RecordStep step) =>
+        TestCommand.CallAsync(step, () => Task.FromResult(new ModelRecords(world).Answer(guest, step)));
+
+    async Task<DefinitionStepReply> AnswerAsync(DefinitionStep step)
     {
         var guest = world.Guests.Find(one => one.Name == step.Guest || $"{one.Uuid}" == step.Guest);
         var tops = step is DefinitionStep.Users or DefinitionStep.Export ? await world.TopsAsync() : [];
+        ClaimRules.Require(guest?.Claims, step.Attempt, step.Guest);
+        if (step is DefinitionStep.BeginRollback or DefinitionStep.EndRollback && step.Attempt is null)
+        {
+            ClaimRules.RefuseClaimed(guest?.Claims, step.Guest);
+        }
         switch (step)
         {
             case DefinitionStep.Users when world.DeniesUsers:
@@ -47,14 +57,14 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
                 return new(guest.Describe(), new GuestRecord("", "") { Run = guest.Rollback.Value }.Format());
             case DefinitionStep.EndRollback end when guest is { Rollback: not null }:
                 guest.Take(GuestArchive.Read(end.Data));
-                (guest.Rollback, guest.Unfinished) = (null, null);
+                (guest.Rollback, guest.Unfinished, guest.Revision) = (null, null, guest.Revision + 1);
                 return new(guest.Describe());
+            case DefinitionStep.Renewing:
+                return new() { Gone = [.. world.GoneHosts] };
             default:
                 throw Refusal.Invalid($"the step '{step}' does not apply now.");
         }
     }
-
-    public Task<RecordStepReply> StepAsync(string guest, RecordStep step) => new ModelRecords(world).StepAsync(guest, step);
 
     static bool IsUser(GuestUserReply guest) => guest.Disks.Any(disk => disk.Volume is not null);
 

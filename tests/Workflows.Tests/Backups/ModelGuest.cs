@@ -39,6 +39,17 @@ sealed class ModelGuest(string name, Guid uuid)
     /// <summary>The command that completes a revert or deletion.</summary>
     public string? Unfinished { get; set; }
 
+    public IReadOnlyList<GuestClaim>? Claims { get; set; }
+
+    /// <summary>Grows with each revert and restore.</summary>
+    public int Revision { get; set; } = 1;
+
+    /// <summary>The host that ran it last.</summary>
+    public string? Host { get; set; } = TestNode.Name;
+
+    /// <summary>Its host has edits that cannot be saved.</summary>
+    public bool HasEdits { get; set; }
+
     /// <summary>Why a host cannot undefine the guest.</summary>
     public string? Obstacle { get; set; }
 
@@ -68,7 +79,7 @@ sealed class ModelGuest(string name, Guid uuid)
     public DefinitionReply Describe()
     {
         var state = IsRunning ? DefinitionReply.Running : DefinitionReply.Stopped;
-        return new(Name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, TestNode.Name, "1", [.. Disks.Values])
+        return new(Name, uuid, "", Rollback is null ? state : DefinitionReply.Moving, Host, $"{Revision}", [.. Disks.Values])
         {
             Unfinished = Unfinished,
         };

@@ -1,20 +1,29 @@
 using OvirtSpm.Api.Http;
+using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Workflows.Tests.Backups;
 
 /// <summary>Carries out the steps on the records of the model's guests.</summary>
 sealed class ModelRecords(BackupWorld world) : IGuestCommands
 {
-    public Task<RecordStepReply> StepAsync(string guest, RecordStep step)
+    public RecordStepReply Answer(string guest, RecordStep step)
     {
-        var found = Find(guest);
+        lock (world.Guests)
+        {
+            return Answer(Find(guest), step);
+        }
+    }
+
+    RecordStepReply Answer(ModelGuest found, RecordStep step)
+    {
+        ClaimRules.Require(found.Claims, step.Attempt, found.Name);
         var archive = found.Entries.Find(one => one.Entry.Name == (step as RecordStep.ReadArchive)?.Name).Archive
             ?? found.Export(id => id).Format();
         switch (step)
         {
-            case RecordStep.PutSnapshot(var name, var disks):
+            case RecordStep.PutSnapshot(var name, var disks, var steps):
                 found.Entries.RemoveAll(one => one.Entry.Name == name);
-                found.Entries.Add((new(name, DateTimeOffset.UtcNow, disks), found.Export(id => id).Format()));
+                found.Entries.Add((new(name, DateTimeOffset.UtcNow, disks, steps), found.Export(id => id).Format()));
                 break;
             case RecordStep.DropSnapshot { Name: var dropped }:
                 found.Entries.RemoveAll(one => one.Entry.Name == dropped);
@@ -30,13 +39,22 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
             case RecordStep.SaveEdits when found.UnsavedDetach is { } target:
                 found.Disks.Remove(target);
                 break;
+            case RecordStep.Claim claim:
+                found.Claims = ClaimRules.Take(found.Claims, claim);
+                break;
+            case RecordStep.Release release:
+                found.Claims = ClaimRules.Release(found.Claims, release);
+                break;
             case RecordStep.Delete:
                 world.Guests.Remove(found);
                 break;
         }
         var drives = found.Disks.Select(disk => new GuestDriveReply(disk.Key, disk.Value, null, ReadOnly: false));
-        var record = new GuestRecordReply(found.Describe(), [.. drives], [.. found.Entries.Select(one => one.Entry)], IsDefinedHere: true);
-        return Task.FromResult(new RecordStepReply(record, step is RecordStep.ReadArchive ? archive : null));
+        var record = new GuestRecordReply(found.Describe(), [.. drives], [.. found.Entries.Select(one => one.Entry)], IsDefinedHere: true)
+        {
+            Claims = world.StoresClaims ? found.Claims ?? [] : null, HasEdits = step is RecordStep.SaveEdits && found.HasEdits,
+        };
+        return new RecordStepReply(record, step is RecordStep.ReadArchive ? archive : null);
     }
 
     public Task<bool> IsKnownAsync(string guest) => Task.FromResult(false);

@@ -207,6 +207,44 @@ public sealed class WholeGuestTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task H37_a_running_guest_gets_no_snapshot_from_another_host()
+    {
+        await world.TryStartAsync(guest);
+        guest.Host = "host2";
+
+        await AssertRefusedAsync(new SnapshotGuestRequest("one"), "runs on 'host2'");
+
+        Assert.Empty(guest.Entries);
+    }
+
+    [Theory]
+    [InlineData(true, "its edits on 'host1' could not be saved")]
+    [InlineData(false, "'host2' does not answer")]
+    public async Task H34_disks_are_deleted_despite_unsaved_edits_or_a_silent_host_only_by_force(bool hasEdits, string words)
+    {
+        guest.HasEdits = hasEdits;
+        world.Nodes[1].OtherHosts.AddRange(hasEdits ? [] : [Stopped("host2")]);
+
+        await AssertRefusedAsync(new DeleteGuestRequest(Disks: true), words);
+        await world.AssertDisksAsync("vm-0", "vm-1");
+        Assert.Equal((null, null), (guest.Rollback, guest.Claims));
+
+        await RunAsync(new DeleteGuestRequest(Disks: true, Force: true));
+        await world.AssertDisksAsync();
+    }
+
+    [Fact]
+    public async Task H34_a_fenced_host_does_not_delay_a_deletion()
+    {
+        world.Nodes[1].OtherHosts.Add(Stopped("host2"));
+        world.GoneHosts.Add("host2");
+
+        await RunAsync(new DeleteGuestRequest(Disks: true));
+
+        await world.AssertDisksAsync();
+    }
+
+    [Fact]
     public async Task H34_a_deletion_spares_a_disk_that_virsh_has_just_detached()
     {
         guest.UnsavedDetach = "vdb";
@@ -313,10 +351,12 @@ public sealed class WholeGuestTests : IAsyncLifetime
             DefinedOn = definedOn is null ? [] : [definedOn],
         };
 
-        await new WholeGuest(command.Context, world.Nodes[0].Url, record).SaveEditsAsync();
+        await command.RunAsync(context => new WholeGuest(InNode(context), record).SaveEditsAsync());
 
-        Assert.Equal(requests, command.Sent.Count(request => request.StartsWith("POST", StringComparison.Ordinal)));
+        Assert.Equal(requests, command.Sent.Count(request => request == "CALL SaveEdits"));
     }
+
+    static HostReply Stopped(string name) => new(2, name, "free", 1, "http://127.0.0.1:1", "hsm", 0, "none", null, 0, Maintenance: false);
 
     async Task PrepareAsync()
     {
@@ -325,7 +365,9 @@ public sealed class WholeGuestTests : IAsyncLifetime
     }
 
     Task<VolumeReply?> RunAsync(GuestRequest request, WorkflowContext? context = null) =>
-        new GuestOperations(world.Nodes[0].Url).RunAsync(context ?? new TestCommand(world.Nodes).Context, request with { Disk = "vm" });
+        new GuestOperations().RunAsync(InNode(context ?? new TestCommand(world.Nodes).Context), request with { Disk = "vm" }, "disk-1-0");
+
+    WorkflowContext InNode(WorkflowContext context) => context with { Own = new(world.Nodes[0], world.Nodes[0].Url) };
 
     Task<VolumeReply> DeleteSnapshotOfDiskAsync(int domain, string name) =>
         world.Nodes[domain].AskAsync(new VolumeChange.DeleteSnapshot(name) { Volume = $"vm-{domain}" });
@@ -334,7 +376,7 @@ public sealed class WholeGuestTests : IAsyncLifetime
         Assert.Contains(words, (await Assert.ThrowsAsync<Refusal>(() => RunAsync(request))).Message, StringComparison.Ordinal);
 
     async Task<GuestDescription> DescribeAsync(TestCommand command) =>
-        new(command.Context, await WholeGuest.ReadAsync(command.Context, world.Nodes[0].Url, "vm"));
+        new(InNode(command.Context), await WholeGuest.ReadAsync(InNode(command.Context), "vm"));
 
     async Task<List<string>> SnapshotsAsync()
     {

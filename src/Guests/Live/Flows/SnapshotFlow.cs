@@ -1,3 +1,5 @@
+using OvirtSpm.Formats.Journal;
+
 namespace OvirtSpm.Guests.Live.Flows;
 
 /// <summary>
@@ -19,7 +21,8 @@ sealed class SnapshotFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
             await new CopyEstimate(Host, guest, disk).RequireCompactionAsync();
         }
         // Use the larger size: QEMU would accept a smaller overlay and shrink the guest's disk.
-        var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, Guid.NewGuid(), Math.Max(disk.Image.SizeBytes, disk.Top.Slot!.CapacityBytes))).ToList();
+        var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, RequestId.OverlayOf(Work.Operation, disk.Top.Uuid),
+            Math.Max(disk.Image.SizeBytes, disk.Top.Slot!.CapacityBytes))).ToList();
         Work.Save(Work.Note with { Result = layers[0].Volume });
         await Host.AskSpmAsync(Work, new LiveStep.Overlays(snapshot.Name, layers));
 
