@@ -176,6 +176,9 @@ public sealed record HostReply(
 
     public VerdictReply? Verdict { get; init; }
 
+    /// <summary>R59: this node has proof that it is off.</summary>
+    internal bool IsOff { get; init; }
+
     /// <summary>It does not renew its host id, and this host has a fence agent for it.</summary>
     internal bool CanFence { get; init; }
 

@@ -83,7 +83,7 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
         {
             return host.SinceSeconds < GraceSeconds ? HostCondition.Restarting : HostCondition.Stopped;
         }
-        if (host.State is "fail" or "dead" || host.Fenced == true)
+        if (host.State is "fail" or "dead" || host.Fenced == true || host.IsOff)
         {
             return HostCondition.Lost;
         }

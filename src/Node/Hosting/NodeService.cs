@@ -145,6 +145,7 @@ sealed class NodeService : INodeService
     {
         var (record, leader) = (node.Membership.RecordOf(id, generation), node.SpmRole?.Leader);
         var leads = leader is { IsFree: false } && leader.OwnerId == id && leader.Generation == generation;
+        var claims = node.Volumes.Layers.Claims;
         bool? reached = node.Messages?.Reaches.TryGetValue(id, out var known) == true ? known : null;
         return new HostReply(
             id, record?.Name ?? leaseName, state.ToString().ToLowerInvariant(), generation, record?.Url, leads ? "spm" : "hsm", Math.Round(unchanged.TotalSeconds, 1),
@@ -156,7 +157,8 @@ sealed class NodeService : INodeService
             reached, node.Messages?.TlsOf(id, generation))
         {
             Fenced = node.Messages?.HasJustAnswered(id) != true && record is not null && node.Volumes.Layers.IsFenced(record) ? true : null,
-            CanFence = state != HostState.Live && record is not null && node.Volumes.Layers.Claims.CanFence(record),
+            IsOff = claims.IsOff(id),
+            CanFence = (state != HostState.Live || claims.IsOff(id)) && record is not null && claims.CanFence(record),
         };
     }
 

@@ -33,6 +33,17 @@ public sealed class VerdictTests : IDisposable
     }
 
     [Fact]
+    public void A_host_that_is_proven_off_is_lost_in_health_as_soon_as_in_the_event_log()
+    {
+        using var watched = new RestartModel(isMarked: false, prepare: world => world.Power!.IsWatched = true);
+
+        watched.Home.PowerOff();
+        watched.World.RunUntil(() => watched.World.Events.Of(EventKind.HostLost) is not [], "the event");
+
+        Assert.Contains(new Surfaces(watched).Read(watched.Other).Health.Problems, problem => problem.Title == "'host2' is lost");
+    }
+
+    [Fact]
     public void The_guest_of_a_killed_node_is_not_known_to_run_until_the_node_returns()
     {
         model.Home.StopNode();
