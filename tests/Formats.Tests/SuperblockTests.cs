@@ -53,7 +53,7 @@ public class SuperblockTests
     {
         var bytes = Sector(512);
         Assert.Equal("SPMSUPR\n"u8.ToArray(), bytes[..8]);
-        Assert.Equal(Convert.FromHexString("02000000"), bytes[8..12]);
+        Assert.Equal(Convert.FromHexString("03000000"), bytes[8..12]);
         Assert.Equal(Convert.FromHexString("00020000" + "04000000" + "99999999222243338444555555555555"), bytes[24..48]);
     }
 
