@@ -124,7 +124,8 @@ public sealed class LiveReadingsTests
         clock.Pass(TimeSpan.FromSeconds(1));
         await AsyncWait.UntilAsync(() => readings.Rows.Since(0).Text is { } text
             && text.Contains("""2 of 4 paths failed","command""", StringComparison.Ordinal)
-            && text.Contains("Connection refused", StringComparison.Ordinal) && text.Contains("hostc/web-1", StringComparison.Ordinal) && !text.Contains("hostb/mail", StringComparison.Ordinal));
+            && text.Contains("Connection refused", StringComparison.Ordinal)
+            && text.Contains("hostc/web-1", StringComparison.Ordinal) && !text.Contains("hostb/mail", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -28,7 +28,8 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(page.Locator("#warnings li").Nth(1))
             .ToHaveTextAsync("Warningon 'hostb': mpatha: 2 of 4 paths failed (sdb, sdc) spm status --on hostb");
         await Expect(page.Locator("#warnings li").Last).ToContainTextAsync("Noteon 'hostb': no watchdog");
-        await Expect(page.Locator("#guests tbody tr").First).ToContainTextAsync("web-1not registeredpausedits storage has failed: a write failedhostc");
+        await Expect(page.Locator("#guests tbody tr").First)
+            .ToContainTextAsync("web-1not registeredpausedits storage has failed: a write failedhostc");
     }
 
     [Fact]
@@ -338,6 +339,7 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var page = await chromium.OpenAsync(served.Url);
         await Expect(page.GetByRole(AriaRole.Heading).First).ToHaveTextAsync("'spare' is lost");
         await Expect(page.GetByRole(AriaRole.Button, new() { Name = "Forget: spare" })).ToBeVisibleAsync();
+        await Expect(page.Locator("#warnings")).ToContainTextAsync("If it is gone for good, use “Forget”");
         await Expect(page.Locator("#hosts tbody tr")).ToHaveCountAsync(4);
     }
 

@@ -30,6 +30,7 @@ function drawLists() {
   showGuests(guests);
   const tagged = disks.map((disk) => ({ ...disk, tags: [disk.guest && `guest ${disk.guest}`, ...disk.tags] }));
   showDisks(tagged.filter((disk) => !disk.guest || remembered('disks')));
+  say(find('volumes-title'), remembered('disks') ? 'All disks' : 'Disks without a guest');
   drawHosts(guests);
   find('new-disk').hidden = !may('operator');
   arm(find('new-disk'), { run: () => createDisk(), why: whyNoSpm() });

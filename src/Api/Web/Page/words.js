@@ -4,18 +4,24 @@ import { may, pool } from './pool.js';
 
 const uuids = /(?:volume |disk )?'?([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})'?/g;
 // The page has its own way to do what these commands do.
-export const replaced = /(^|')spm (disk|volume|snapshot (list|revert)|task|host (list|maintenance)|domain list|guest (list|info|start|stop|delete))\b/;
+export const replaced =
+  /(^|')spm (disk|volume|snapshot (list|revert)|task|host (list|maintenance)|domain list|guest (list|info|start|stop|delete))\b/;
 
-// Commands that have a button, with the role that gets it.
+const hostOffers = (name, action) => may('admin')
+  && [...pool.hosts.values()].some((host) => host.name === name && host.verdict.actions.some((one) => one.name === action));
+
+// Commands that have a button, if has(name) holds for their guest or host.
 const buttons = [
-  { command: /(run )?'spm guest stop \S+ --force'/g, role: 'operator', words: '“Stop” and its choice “Cut its power”' },
-  { command: /(run )?'spm guest stop \S+'/g, role: 'operator', words: '“Stop”' },
-  { command: /(run )?'spm guest start \S+'( there)?/g, role: 'operator', words: '“Start”' },
-  { command: /(run )?'spm host maintenance \S+ off'/g, role: 'admin', words: '“End maintenance”' },
+  { command: /(run )?'spm guest stop (\S+) --force'/g, has: () => may('operator'), words: '“Stop” and its choice “Cut its power”' },
+  { command: /(run )?'spm guest stop (\S+)'/g, has: () => may('operator'), words: '“Stop”' },
+  { command: /(run )?'spm guest start (\S+)'( there)?/g, has: () => may('operator'), words: '“Start”' },
+  { command: /(run )?'spm host maintenance (\S+) off'/g, has: (host) => hostOffers(host, 'maintenance'), words: '“End maintenance”' },
+  { command: /(run )?'spm host forget (\S+)'/g, has: (host) => hostOffers(host, 'forget'), words: '“Forget”' },
+  { command: /(run )?'spm host confirm-dead (\S+)'/g, has: (host) => hostOffers(host, 'confirm-dead'), words: '“Confirm dead”' },
 ];
 
-export const withButtons = (message) => buttons.filter(({ role }) => may(role))
-  .reduce((text, { command, words }) => text.replace(command, (_, run) => (run ? `use ${words}` : words)), message);
+export const withButtons = (message) => buttons.reduce((text, { command, has, words }) =>
+  text.replace(command, (typed, run, name) => (has(name) ? `${run ? 'use ' : ''}${words}` : typed)), message);
 
 function nameOf(uuid) {
   for (const [top, disk] of pool.volumes) {
