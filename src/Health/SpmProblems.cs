@@ -89,7 +89,7 @@ static class SpmProblems
     {
         var others = pool.Members.Where(host => host.HostId != spm).ToList();
         var running = others.FindAll(host =>
-            pool.ConditionOf(host) is HostCondition.Running or HostCondition.Restarting or HostCondition.Unreachable or HostCondition.Unknown);
+            pool.ConditionOf(host) is not (HostCondition.WithoutHostId or HostCondition.Lost or HostCondition.Stopped));
         if (others is [] || running.Exists(host => !host.Maintenance))
         {
             return null;
