@@ -79,14 +79,18 @@ sealed class GuestInventory(
     }
 
     /// <summary>This domain's records, without their firmware state.</summary>
-    public async Task<List<StoredGuestReply>> RecordsAsync(IReadOnlyList<VolumeInfo>? all = null)
-    {
-        var guests = await store.ReadAllAsync(all ?? await host.Volumes.ReadAsync());
-        var records = guests.Select(guest => guest.Record).OfType<GuestRecord>();
-        return [.. records.Select(one => new StoredGuestReply(Marked(one), one.Host, SavedMemory.Of(one)))];
+    public async Task<List<StoredGuestReply>> RecordsAsync() =>
+        [.. (await ReadMarkedAsync(await host.Volumes.ReadAsync())).Select(one => one.Stored with { Xml = $"{one.Domain.Root}" })];
 
-        static string Marked(GuestRecord record) =>
-            $"{PortableXml.Edit(DomainXml.Parse(record.Xml), copy => PortableXml.SetRevision(copy, record.Revision)).Root}";
+    async Task<List<(DomainXml Domain, StoredGuestReply Stored)>> ReadMarkedAsync(IReadOnlyList<VolumeInfo> all)
+    {
+        List<(DomainXml Domain, StoredGuestReply)> marked = [];
+        foreach (var record in (await store.ReadAllAsync(all)).Select(guest => guest.Record).OfType<GuestRecord>())
+        {
+            marked.Add((DomainXml.Parse(record.Xml), new(record.Xml, record.Host, SavedMemory.Of(record))));
+            PortableXml.SetRevision(marked[^1].Domain, record.Revision);
+        }
+        return marked;
     }
 
     async Task<List<GuestUserReply>> AllUsersAsync(IReadOnlyList<VolumeInfo> all)
@@ -111,10 +115,10 @@ sealed class GuestInventory(
         Dictionary<Guid, DomainXml> registered = [];
         Dictionary<Guid, string?> memories = [];
         var self = host.Membership.Identity.Name;
-        var own = await RecordsAsync(all);
-        foreach (var (at, (xml, last, memory)) in own.Concat(await OtherRecordsAsync()).Index())
+        var own = await ReadMarkedAsync(all);
+        var foreign = (await OtherRecordsAsync()).Select(stored => (DomainXml.Parse(stored.Xml), stored));
+        foreach (var (at, (domain, (_, last, memory))) in own.Concat(foreign).Index())
         {
-            var domain = DomainXml.Parse(xml);
             registered.TryAdd(domain.Uuid, domain);
             memories.TryAdd(domain.Uuid, (last ?? self) == self ? memory : null);
             Add(domain, user => user with

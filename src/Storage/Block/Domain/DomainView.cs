@@ -8,6 +8,7 @@ namespace OvirtSpm.Storage.Block.Domain;
 sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray<VolumeInfo> Volumes)
 {
     static readonly ConditionalWeakTable<VolumeGroup, VolumeIndex> Indexes = [];
+    static readonly ConditionalWeakTable<IReadOnlyDictionary<int, SlotReading>, DomainView> Views = [];
 
     ILookup<Guid, VolumeInfo> ByUuid => field ??= Volumes.ToLookup(volume => volume.Uuid);
 
@@ -31,8 +32,8 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
     public static async Task<DomainView> UpdateAsync(PoolDomain domain, VolumeGroup group, bool rereadAll = false)
     {
         var slots = await domain.SlotCache.ReadAsync(group, rereadAll);
-        var volumes = VolumeCatalogue.Join(domain.Uuid, group.LogicalVolumes.Select(Facts), slots.GetValueOrDefault);
-        return new DomainView(domain, group, volumes);
+        return Views.GetValue(slots, same =>
+            new(domain, group, VolumeCatalogue.Join(domain.Uuid, group.LogicalVolumes.Select(Facts), same.GetValueOrDefault)));
     }
 
     /// <summary>Reads a view that is valid for one volume. The slots that it depends on always come from the LUN.</summary>

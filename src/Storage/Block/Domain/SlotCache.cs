@@ -10,12 +10,17 @@ sealed class SlotCache(PoolDomain domain)
     Known? known;
 
     /// <summary>Returns the current slots of all volumes in the metadata, which the caller has just read.</summary>
+    /// <returns>The same object for as long as the metadata and the slots stay the same.</returns>
     /// <param name="rereadAll">Reads even the unchanged slots, which reveals damage and the writes of other programs.</param>
     public async Task<IReadOnlyDictionary<int, SlotReading>> ReadAsync(VolumeGroup group, bool rereadAll)
     {
         var before = Volatile.Read(ref known);
         var changes = await ReadChangesAsync(group);
         var changed = before is null || rereadAll ? null : changes?.Since(before.Changes);
+        if (changed is { Count: 0 } && ReferenceEquals(before!.Group, group) && before.Readings.Count == before.Slots.Count)
+        {
+            return before.Slots;
+        }
         var owners = OwnersIn(group).ToList();
         Dictionary<int, SlotReading> slots = [];
         HashSet<int> unknown = [];
@@ -36,7 +41,9 @@ sealed class SlotCache(PoolDomain domain)
         }
         // A damaged slot is read every time, because a repair announces nothing.
         var kept = owners.Where(owner => owner.IsComplete && slots[owner.Slot].Slot is not null).Distinct();
-        var after = changes is null ? null : new Known(changes, kept.ToDictionary(owner => owner, owner => slots[owner.Slot]));
+        var isDistinct = owners.Count == slots.Count;
+        var after = changes is null ? null
+            : new Known(changes, kept.ToDictionary(owner => owner, owner => slots[owner.Slot]), isDistinct ? group : null, slots);
         // Each state is valid by itself, but a concurrent call must not discard what a complete read has found.
         if (Interlocked.CompareExchange(ref known, after, before) != before && rereadAll)
         {
@@ -63,5 +70,7 @@ sealed class SlotCache(PoolDomain domain)
     readonly record struct SlotOwner(int Slot, LvmUuid Lv, bool IsComplete);
 
     /// <param name="Changes">The record that was on the LUN before the readings were made or confirmed.</param>
-    sealed record Known(SlotChanges Changes, Dictionary<SlotOwner, SlotReading> Readings);
+    /// <param name="Group">The metadata for which <paramref name="Slots"/> was the answer; null if two of its LVs share a slot.</param>
+    sealed record Known(
+        SlotChanges Changes, Dictionary<SlotOwner, SlotReading> Readings, VolumeGroup? Group, Dictionary<int, SlotReading> Slots);
 }
