@@ -44,14 +44,22 @@ public sealed class ReleasedApiTests
             && !samples.Where(sample => sample.Name == $"{words[0]}_bucket").Select(sample => sample.Labels["le"]).SequenceEqual(words.Skip(1))));
     }
 
-    /// <returns>A line for each field: its schema, its name and its type.</returns>
+    /// <returns>A line for each field, with its schema, name and type, or else one for each of its values.</returns>
+    /// <remarks>The fields of a schema's variants count as its own.</remarks>
     static IEnumerable<string> FieldsOf(JsonNode document)
     {
-        foreach (var (schema, definition) in document["components"]!["schemas"]!.AsObject())
+        var schemas = document["components"]!["schemas"]!.AsObject();
+        foreach (var (schema, definition) in schemas)
         {
-            foreach (var (name, field) in definition!["properties"]?.AsObject() ?? [])
+            var variants = (definition!["anyOf"]?.AsArray() ?? []).Select(variant => schemas[TypeOf(variant as JsonObject)]);
+            foreach (var (name, field) in variants.Append(definition).SelectMany(one => one?["properties"]?.AsObject() ?? []))
             {
-                yield return $"{schema} {name} {TypeOf(field as JsonObject)}";
+                var type = TypeOf(field as JsonObject);
+                var values = (schemas[type] ?? field as JsonObject)?["enum"]?.AsArray().OfType<JsonNode>().Select(value => $"= {value}");
+                foreach (var line in values ?? [type])
+                {
+                    yield return $"{schema} {name} {line}";
+                }
             }
         }
     }
