@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.Guests.Attachments;

@@ -1,6 +1,5 @@
 using System.Text;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Attachments;

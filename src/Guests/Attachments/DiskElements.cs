@@ -1,7 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Attachments;
 

@@ -1,8 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Attachments;
 

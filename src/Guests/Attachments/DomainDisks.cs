@@ -1,7 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
 using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Guests.Attachments;

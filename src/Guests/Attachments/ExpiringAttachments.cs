@@ -1,6 +1,4 @@
 using System.Net.Sockets;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
 

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Attachments;
 

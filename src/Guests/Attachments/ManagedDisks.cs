@@ -1,9 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using OvirtSpm.Coordination;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Attachments;
 

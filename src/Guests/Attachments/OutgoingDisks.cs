@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-
 namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>

@@ -1,5 +1,4 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Attachments;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.References;
-
 namespace OvirtSpm.Guests.Attachments;
 
 /// <summary>A libvirt disk element that refers to this pool.</summary>

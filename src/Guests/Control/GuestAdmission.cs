@@ -1,9 +1,5 @@
-using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Control;
 
 /// <summary>Serves the commands that control a guest, or passes them to the domain that has the guest's record.</summary>

@@ -1,11 +1,5 @@
-using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

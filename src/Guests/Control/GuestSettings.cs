@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Control;

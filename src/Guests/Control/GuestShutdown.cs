@@ -1,10 +1,5 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Control;

@@ -1,8 +1,4 @@
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

@@ -1,9 +1,5 @@
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Restarts;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

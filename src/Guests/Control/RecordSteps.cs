@@ -1,10 +1,5 @@
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Control;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Finds the definitions in this host's libvirt that have only the name, or only the UUID, of a registered guest.</summary>

@@ -2,11 +2,6 @@ using System.Collections.Immutable;
 using System.Xml.Linq;
 using OvirtSpm.Formats.Journal;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,11 +1,5 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

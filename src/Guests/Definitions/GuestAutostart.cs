@@ -1,9 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>H26: keeps autostart in the guest's record, and libvirt's flag in step with it.</summary>

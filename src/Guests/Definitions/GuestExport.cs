@@ -1,9 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,8 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Definitions;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>H34: keeps the definition on a guest's own host in step with the pool's, and removes those on other hosts.</summary>

@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>H33: keeps the record of a guest on this host while a rename has unregistered it, because that may be interrupted.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Remembers what each guest's published XML was made from, so that a round renders only the guests that have changed.</summary>

@@ -1,10 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Definitions;
 
 /// <summary>Finds this host's unregistered guests that would get a new TPM or blank UEFI variables on another host.</summary>

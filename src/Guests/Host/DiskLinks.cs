@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using OvirtSpm.Guests.References;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Host;

@@ -1,9 +1,5 @@
 using System.Xml;
 using System.Xml.Linq;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 

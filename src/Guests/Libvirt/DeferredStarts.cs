@@ -1,7 +1,4 @@
 using OvirtSpm.Coordination;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
 
 namespace OvirtSpm.Guests.Libvirt;
 

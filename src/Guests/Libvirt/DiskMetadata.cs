@@ -1,8 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
-
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>R52: keeps each <see cref="DriveEntry"/> of libvirt's domains current.</summary>

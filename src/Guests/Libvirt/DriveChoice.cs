@@ -1,6 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Libvirt;
 

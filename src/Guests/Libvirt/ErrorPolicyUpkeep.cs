@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Requests;
 
 namespace OvirtSpm.Guests.Libvirt;

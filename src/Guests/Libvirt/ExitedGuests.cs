@@ -1,7 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
 using OvirtSpm.Guests.Requests;
 using OvirtSpm.Guests.Saves;
 

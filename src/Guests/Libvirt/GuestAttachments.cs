@@ -1,8 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
-
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>Attaches disks for a libvirt guest, at its start or while it runs, and watches that guest.</summary>

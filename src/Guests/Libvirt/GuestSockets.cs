@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
-using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Libvirt;
 

@@ -1,5 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Libvirt;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>R47: detaches idle disks before the node stops, because other hosts cannot take them from a stopped node.</summary>

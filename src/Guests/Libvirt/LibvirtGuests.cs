@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Requests;
 using OvirtSpm.Guests.Saves;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
 using OvirtSpm.Guests.Requests;
 using OvirtSpm.Guests.Saves;
 

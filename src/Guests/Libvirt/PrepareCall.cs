@@ -1,9 +1,5 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Requests;
 using OvirtSpm.Guests.Saves;
 

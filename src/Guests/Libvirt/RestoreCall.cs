@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Saves;
 
 namespace OvirtSpm.Guests.Libvirt;

@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.Journal;
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Live.Flows;
 using OvirtSpm.VolumeOps.Hooks;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Guests.Live;
 

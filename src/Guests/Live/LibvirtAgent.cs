@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Host;
-
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>The agent of a libvirt guest. libvirt owns its channel, and waits for its answers without a limit.</summary>

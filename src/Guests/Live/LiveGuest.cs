@@ -1,4 +1,3 @@
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.LvmMetadata.Mapping;
 

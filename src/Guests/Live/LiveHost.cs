@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Watches;
 using OvirtSpm.VolumeOps.Hooks;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.References;
-
 namespace OvirtSpm.Guests.Records;
 
 /// <summary>The mark of a guest that the SPM restarts. Only the record's counts, and it is not part of the revision.</summary>

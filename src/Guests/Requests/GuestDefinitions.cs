@@ -1,13 +1,7 @@
-using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Control;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
-using OvirtSpm.Guests.Runs;
 using OvirtSpm.Guests.Saves;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Requests;
 

@@ -1,8 +1,5 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;
 

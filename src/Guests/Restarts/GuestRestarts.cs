@@ -1,9 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Connects the parts that keep the marked guests running, and runs their loops.</summary>

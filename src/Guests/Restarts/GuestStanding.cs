@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-
 namespace OvirtSpm.Guests.Restarts;
 
 enum Standing { Running, Stopped, Stopping, Down, Unknown }

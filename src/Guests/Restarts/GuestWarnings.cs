@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Runs;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Words the problem of each guest that is not as it is wanted, with its remedy.</summary>

@@ -1,8 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Guests.Watches;
 using OvirtSpm.Health;
 

@@ -1,9 +1,4 @@
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Restarts;

@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
 using OvirtSpm.Leases;
 using OvirtSpm.Leases.HostId;
 

@@ -1,4 +1,3 @@
-using OvirtSpm.Guests.Runs;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Live;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Warns beforehand if marked guests could not be restarted.</summary>

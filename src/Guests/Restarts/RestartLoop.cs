@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>The SPM's search for guests that are not as they are wanted. It starts those that it may, and reports the others.</summary>

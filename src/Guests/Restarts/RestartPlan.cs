@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>What happens next with a guest that is not as it is wanted.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Restarts;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests.Runs;
 
 namespace OvirtSpm.Guests.Restarts;
 

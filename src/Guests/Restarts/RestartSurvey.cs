@@ -1,8 +1,4 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;

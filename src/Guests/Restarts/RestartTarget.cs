@@ -1,10 +1,5 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Restarts;
 

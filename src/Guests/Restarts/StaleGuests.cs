@@ -1,8 +1,3 @@
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>H27: destroys the QEMU of a marked guest that was restarted elsewhere while this host was cut off.</summary>

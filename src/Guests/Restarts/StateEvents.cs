@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Runs;
-
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Records one event for each change of an open run that a failure of its host causes. Its host records how a run ends.</summary>

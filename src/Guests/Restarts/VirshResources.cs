@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.NetworkInformation;
-using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Guests.Restarts;
 

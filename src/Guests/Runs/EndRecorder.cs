@@ -1,8 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>Turns the end of a run on this host into what the guest's record wants afterwards.</summary>

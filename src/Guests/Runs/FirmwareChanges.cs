@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Runs;
 

@@ -1,7 +1,4 @@
 using System.Collections.Immutable;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Runs;
 

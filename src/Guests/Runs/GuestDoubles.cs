@@ -1,9 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>A guest or disk that is restored while its domain is detached keeps its id, so it exists twice once that returns.</summary>

@@ -1,9 +1,4 @@
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Runs;
 

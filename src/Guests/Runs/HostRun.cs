@@ -1,8 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Runs;
 

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>Defines a registered guest in this host's libvirt, and starts it.</summary>

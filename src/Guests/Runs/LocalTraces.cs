@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>Tells the periodic checks which guests have files on this host, so that the pool's other guests cost them no access.</summary>

@@ -1,7 +1,4 @@
 using System.Collections.Concurrent;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Runs;
 

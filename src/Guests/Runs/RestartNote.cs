@@ -1,5 +1,4 @@
 using System.Text.Json;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Runs;

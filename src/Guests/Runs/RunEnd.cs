@@ -1,6 +1,4 @@
 using System.Text.Json;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Guests.Runs;
 

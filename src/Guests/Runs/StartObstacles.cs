@@ -1,8 +1,4 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Saves;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Health;
 using OvirtSpm.Linux.Processes;
 

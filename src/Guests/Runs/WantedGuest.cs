@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>A registered guest that should run, or whose record still has an open run.</summary>

@@ -1,7 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-
 namespace OvirtSpm.Guests.Saves;
 
 /// <summary>Converts an <see cref="EarlierSave"/> before a merge or a deletion can hide which of its entries are outdated.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Attachments;
-
 namespace OvirtSpm.Guests.Saves;
 
 /// <summary>A disk element of a saved guest.</summary>

@@ -1,8 +1,4 @@
 using System.Xml.Linq;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Guests.Saves;
 

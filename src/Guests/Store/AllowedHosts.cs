@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Records;
-
 namespace OvirtSpm.Guests.Store;
 
 /// <summary>H32: the hosts on which the pool may start a guest.</summary>

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Records;
-
 namespace OvirtSpm.Guests.Store;
 
 /// <summary>The settings of a guest's record that its XML does not have.</summary>

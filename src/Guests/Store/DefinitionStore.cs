@@ -2,9 +2,6 @@ using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
-using OvirtSpm.Guests.Attachments;
-using OvirtSpm.Guests.Live;
-using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Guests.Store;
 

@@ -2,7 +2,6 @@ using System.Formats.Tar;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Store;

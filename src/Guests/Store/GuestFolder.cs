@@ -1,6 +1,4 @@
 using System.Text;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Store;

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Host;
-
 namespace OvirtSpm.Guests.Store;
 
 /// <param name="Own">The guest, if this domain has it.</param>

@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Store;
