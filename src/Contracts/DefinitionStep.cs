@@ -98,7 +98,7 @@ public abstract record DefinitionStep(string Guest)
     /// <summary>Deletes a guest volume that has moved.</summary>
     public sealed record Drop(string Guest) : DefinitionStep(Guest);
 
-    /// <summary>Lists the guests that have a disk or their record in this domain, or only the users of the volumes in <c>Names</c>.</summary>
+    /// <summary>Lists the guests that have a disk or their record in this domain, or only the users of these volumes.</summary>
     public sealed record Users(string Guest, IReadOnlyList<string>? Names = null) : DefinitionStep(Guest);
 
     /// <summary>Returns the definitions that this domain stores.</summary>
