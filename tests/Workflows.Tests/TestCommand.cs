@@ -8,6 +8,7 @@ sealed class TestCommand(params TestNode[] domains)
     static readonly AsyncLocal<TestCommand?> current = new();
 
     int points;
+    volatile bool isKilled;
 
     /// <summary>The point at which the process dies. There is one before each request, and one before the reply to a change.</summary>
     public int KilledAt { get; init; } = int.MaxValue;
@@ -15,7 +16,13 @@ sealed class TestCommand(params TestNode[] domains)
     /// <summary>Runs before each request is sent. The request is then the last of <see cref="Sent"/>.</summary>
     public Func<Task> BeforeRequest { get; set; } = () => Task.CompletedTask;
 
-    public bool IsKilled => Volatile.Read(ref points) >= KilledAt;
+    /// <summary>Like <see cref="BeforeRequest"/>, with the request and its address. A kill meanwhile does not stop it.</summary>
+    public Func<string, Task> BeforeStep { get; set; } = _ => Task.CompletedTask;
+
+    /// <inheritdoc cref="NodeClient.WaitsForFailover"/>
+    public bool WaitsForFailover { get; init; }
+
+    public bool IsKilled => isKilled || Volatile.Read(ref points) >= KilledAt;
 
     /// <summary>The requests that reached a node, as <c>METHOD PATH</c>.</summary>
     public System.Collections.Concurrent.ConcurrentQueue<string> Sent { get; } = new();
@@ -71,6 +78,7 @@ sealed class TestCommand(params TestNode[] domains)
         command?.Pass();
         command?.Sent.Enqueue($"CALL {step.GetType().Name}");
         await (command?.BeforeRequest() ?? Task.CompletedTask);
+        await (command?.BeforeStep($"CALL {step.GetType().Name}") ?? Task.CompletedTask);
         var reply = await answer();
         if (step is not (RecordStep.Read or DefinitionStep { OnlyReads: true }))
         {
@@ -92,11 +100,14 @@ sealed class TestCommand(params TestNode[] domains)
         }
     }
 
-    public NodeClient Connect(string url, TimeSpan? timeout = null, SpmSilence? spm = null) => new(url, timeout, new Wire(this), spm);
+    public NodeClient Connect(string url, TimeSpan? timeout = null, SpmSilence? spm = null) =>
+        new(url, timeout, new Wire(this), spm) { WaitsForFailover = WaitsForFailover };
+
+    public void Kill() => isKilled = true;
 
     void Pass()
     {
-        if (Interlocked.Increment(ref points) >= KilledAt)
+        if (Interlocked.Increment(ref points) >= KilledAt || isKilled)
         {
             throw new KilledException();
         }
@@ -111,6 +122,7 @@ sealed class TestCommand(params TestNode[] domains)
             command.Pass();
             command.Sent.Enqueue($"{request.Method} {request.RequestUri!.AbsolutePath}");
             await command.BeforeRequest();
+            await command.BeforeStep($"{request.Method} {request.RequestUri.PathAndQuery} at http://{request.RequestUri.Authority}");
             var response = await base.SendAsync(request, stop);
             if (request.Method != HttpMethod.Get)
             {

@@ -10,8 +10,14 @@ sealed class TestHosts(TestNode node) : IHostService
     /// <summary>The host does not respond to a change of its state.</summary>
     public bool IsDown { get; set; }
 
-    public Task<string?> RedirectToHostAsync(string host) =>
-        Task.FromResult(node.OtherHosts.Find(other => other.Name == host || $"{other.HostId}" == host)?.Url);
+    /// <summary>The names of the hosts that this one cannot reach.</summary>
+    public HashSet<string> Unreachable { get; } = [];
+
+    public Task<string?> RedirectToHostAsync(string host)
+    {
+        var found = node.OtherHosts.Find(other => other.Name == host || $"{other.HostId}" == host);
+        return Unreachable.Contains(found?.Name ?? "") ? throw Refusal.Unavailable("no answer.") : Task.FromResult(found?.Url);
+    }
 
     public Task<HostWishesReply> SetPreferencesAsync(HostWishesRequest request)
     {

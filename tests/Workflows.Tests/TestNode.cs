@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
 using OvirtSpm.Api.Channels;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
@@ -10,11 +11,12 @@ using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Leases;
 using OvirtSpm.Linux;
 using OvirtSpm.Storage.Block.Spm;
+using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.WholeGuests;
 
 namespace OvirtSpm.Workflows.Tests;
 
-/// <summary>The only node of a domain on a LUN in memory: the product's API, tasks and SPM, without leases or QEMU.</summary>
+/// <summary>A node of a domain on a LUN in memory: the product's API, tasks and SPM, without leases or QEMU.</summary>
 sealed class TestNode : INodeService
 {
     public const string Name = "host1";
@@ -31,20 +33,21 @@ sealed class TestNode : INodeService
     BlockStoragePool pool = null!;
     LunReader reader = null!;
     NodeTasks tasks = null!;
+    TestNode? leader;
 
     /// <summary>The default of 2 s would judge the machine's speed.</summary>
     static TestNode() => Environment.SetEnvironmentVariable("SPM_DOMAIN_TIMEOUT", $"{Hang.Limit.TotalSeconds:0}");
 
-    TestNode(Guid domain, MemoryLun empty, TransferDelegate? onOtherHost)
+    TestNode(Guid domain, MemoryLun empty, TransferDelegate? onOtherHost, IGuestOperations? operations = null, ICallers? callers = null)
     {
         (this.domain, this.empty) = (domain, empty);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         listener.Listen();
         Url = $"http://{listener.LocalEndPoint}";
         Channels = new NodeChannels(this, onOtherHost, memory => SharesMemory ? SharedMemory.TryOpen(memory) : null, TimeProvider.System);
-        server = ApiServer.Build(listener, this, settings: new ApiServerOptions
+        server = ApiServer.Build(listener, this, settings: new ApiServerOptions(callers)
         {
-            Disks = new Workflows.Disks.DiskService(this, Url, () => Domains, new GuestOperations()), Channels = Channels,
+            Disks = new DiskService(this, Url, () => Domains, operations ?? new GuestOperations()), Channels = Channels,
             Guests = new WholeGuestService(this, Url, () => Domains),
         });
     }
@@ -55,6 +58,14 @@ sealed class TestNode : INodeService
     public DomainSet Domains { get; set; } = new([]);
 
     public string HostName { get; set; } = Name;
+
+    public int HostId { get; private init; } = 1;
+
+    /// <summary>Announces each request that the API serves.</summary>
+    public System.Diagnostics.DiagnosticListener Diagnostics => server.Services.GetRequiredService<System.Diagnostics.DiagnosticListener>();
+
+    /// <summary>Delays a short change that the API has already admitted.</summary>
+    public Func<IPoolRequest, Task> BeforeChange { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>The kind of storage that the node's status reports.</summary>
     public string Kind { get; set; } = "block";
@@ -111,6 +122,18 @@ sealed class TestNode : INodeService
         return node;
     }
 
+    /// <summary>Starts the node of another host, which reads this domain itself, and leaves its changes to this node.</summary>
+    public async Task<TestNode> StartFollowerAsync(int hostId, IGuestOperations operations, ICallers callers)
+    {
+        var node = new TestNode(domain, empty, null, operations, callers)
+        {
+            leader = this, HostId = hostId, HostName = $"host{hostId}", SpmUrl = Url,
+        };
+        node.ForgetTasks();
+        await node.server.StartAsync();
+        return node;
+    }
+
     /// <summary>Continues with an empty domain at the same address, which is much faster than starting another node.</summary>
     public async Task ResetAsync()
     {
@@ -155,6 +178,10 @@ sealed class TestNode : INodeService
 
     public async Task<T> AskAsync<T>(IPoolRequest<T> request, IProgress<double>? progress = null, CancellationToken stop = default)
     {
+        if (leader is not null)
+        {
+            return await leader.AskAsync(request, progress, stop);
+        }
         if (Intercept(request) is T answer)
         {
             return answer;
@@ -178,16 +205,19 @@ sealed class TestNode : INodeService
         {
             return await tasks.EndOfAsync<T>(tasks.Begin(work));
         }
+        await BeforeChange(request);
         return await pool.AskAsync(request, progress, stop);
     }
 
     public StatusReply Status() => new(
-        $"{domain}", 1, HostName, "leading", 1, 1, LeaseMarginSeconds: 5, 1, Name, Url, null, null, 1, 0, "none", 12.5, 0, 0, 0,
-        [.. Active], [],
+        $"{domain}", HostId, HostName, leader is null ? "leading" : "following", 1, 1, LeaseMarginSeconds: 5, 1, Name, leader?.Url ?? Url,
+        null, null, 1, 0, "none", 12.5, 0, 0, 0, [.. Active], [],
         new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: Kind);
 
-    public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>(
-        [new(1, Name, "live", 1, Url, "spm", 0, "none", null, 0, Maintenance: false, "node"), .. OtherHosts]);
+    public HostReply AsHost() =>
+        new(HostId, $"host{HostId}", "live", 1, Url, leader is null ? "spm" : "hsm", 0, "none", null, 0, Maintenance: false, "node");
+
+    public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>([AsHost(), .. OtherHosts]);
 
     public IReadOnlyList<GuestReply> Guests() => Watched;
 

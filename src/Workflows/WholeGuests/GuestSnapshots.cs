@@ -109,7 +109,13 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
         {
             times[disk.Id] = GuestSnapshotList.LatestTimeOf(await disk.SnapshotsAsync(context));
         }
-        var after = (await guest.StepAsync(new RecordStep.PutSnapshot(name, times))).Record;
+        // A node that dies before its cleanup must not leave a complete entry for disks from different times.
+        RequireUnchanged((await guest.RereadAsync()).Record);
+        RequireUnchanged((await guest.StepAsync(new RecordStep.PutSnapshot(name, times))).Record);
+    }
+
+    void RequireUnchanged(GuestRecordReply after)
+    {
         if (after.Run != guest.Record.Run || !after.Guest.Disks.ToHashSet().SetEquals(guest.Reply.Disks))
         {
             throw Refusal.Conflict($"no snapshot was taken, because guest '{guest.Name}' was started or changed meanwhile. Try again.");

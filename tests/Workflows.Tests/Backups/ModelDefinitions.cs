@@ -21,7 +21,7 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
     {
         var guest = world.Guests.Find(one => one.Name == step.Guest || $"{one.Uuid}" == step.Guest);
         var tops = step is DefinitionStep.Users or DefinitionStep.Export ? await world.TopsAsync() : [];
-        ClaimRules.Require(guest?.Claims, step.Attempt, step.Guest);
+        ClaimRules.Require(guest?.Claims, step.Attempt, guest?.Name ?? step.Guest);
         if (step is DefinitionStep.BeginRollback or DefinitionStep.EndRollback && step.Attempt is null)
         {
             ClaimRules.RefuseClaimed(guest?.Claims, step.Guest);
@@ -53,7 +53,7 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
                 world.Guests.Add(ModelGuest.Of(archive));
                 return new(world.Guests[^1].Describe());
             case DefinitionStep.BeginRollback when guest is { IsRunning: false }:
-                guest.Rollback ??= Guid.NewGuid();
+                (guest.Rollback, guest.Unfinished) = (guest.Rollback ?? Guid.NewGuid(), null);
                 return new(guest.Describe(), new GuestRecord("", "") { Run = guest.Rollback.Value }.Format());
             case DefinitionStep.EndRollback end when guest is { Rollback: not null }:
                 guest.Take(GuestArchive.Read(end.Data));

@@ -33,6 +33,9 @@ sealed class ModelGuest(string name, Guid uuid)
 
     public bool IsRunning { get; set; }
 
+    /// <summary>A test changes it to show that the guest has run.</summary>
+    public Guid Run { get; set; }
+
     /// <summary>Set while an in-place restore blocks its starts.</summary>
     public Guid? Rollback { get; set; }
 

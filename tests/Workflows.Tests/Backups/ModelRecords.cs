@@ -21,6 +21,8 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
             ?? found.Export(id => id).Format();
         switch (step)
         {
+            case RecordStep.PutSnapshot when found.Rollback is not null:
+                throw Refusal.Conflict($"guest '{found.Name}' is being reverted or deleted.");
             case RecordStep.PutSnapshot(var name, var disks, var steps):
                 found.Entries.RemoveAll(one => one.Entry.Name == name);
                 found.Entries.Add((new(name, DateTimeOffset.UtcNow, disks, steps), found.Export(id => id).Format()));
@@ -53,6 +55,7 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
         var record = new GuestRecordReply(found.Describe(), [.. drives], [.. found.Entries.Select(one => one.Entry)], IsDefinedHere: true)
         {
             Claims = world.StoresClaims ? found.Claims ?? [] : null, HasEdits = step is RecordStep.SaveEdits && found.HasEdits,
+            Run = found.Run,
         };
         return new RecordStepReply(record, step is RecordStep.ReadArchive ? archive : null);
     }
