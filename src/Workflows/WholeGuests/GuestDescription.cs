@@ -16,16 +16,31 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
     /// <summary>A domain or host that does not answer only leaves gaps.</summary>
     public async Task<GuestInfoReply> InfoAsync()
     {
-        await using var own = context.ConnectAsNode(guest.Own.Url);
-        var (unfit, judged) = (FindUnfitAsync(), own.DefinitionsAsync(all: true));
+        var (unfit, judged) = (FindUnfitAsync(), JudgeAsync());
         var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
         var list = await GuestSnapshotList.ReadAsync(context, guest, id => pool.WithId(id).FirstOrDefault());
         var drives = await Task.WhenAll(guest.Record.Drives.Select(drive => DescribeAsync(drive, pool, list)));
         var snapshots = list.All(pool).ConvertAll(snapshot => snapshot.Describe());
-        var verdict = (await judged).FirstOrDefault(one => one.Uuid == guest.Reply.Uuid)?.Verdict;
-        var reply = guest.Reply with { State = verdict?.State ?? guest.Reply.State, Reason = verdict?.Reason, Verdict = verdict };
-        return new(reply, drives, snapshots, await unfit);
+        var verdict = await judged
+            ?? new VerdictReply(GuestStates.Unknown, Severity.Unknown, "the domain that has its record does not answer");
+        return new(guest.Reply with { State = verdict.State, Reason = verdict.Reason, Verdict = verdict }, drives, snapshots, await unfit);
     }
+
+    /// <summary>Only the domain that has the guest's record judges it. That is usually this node's.</summary>
+    async Task<VerdictReply?> JudgeAsync()
+    {
+        await using var own = context.ConnectAsNode(guest.Own.Url);
+        if (await VerdictOfAsync(own) is { } verdict)
+        {
+            return verdict;
+        }
+        var others = context.Domains.All.Where(domain => domain.Url != guest.Own.Url);
+        var answers = await DomainQuery.AskAsync(context.ConnectAsNode, others, VerdictOfAsync, DomainQuery.HealthTimeout);
+        return answers.Select(answer => answer.Value).FirstOrDefault(found => found is not null);
+    }
+
+    async Task<VerdictReply?> VerdictOfAsync(NodeClient node) =>
+        (await node.DefinitionsAsync(all: true)).FirstOrDefault(one => one.Uuid == guest.Reply.Uuid)?.Verdict;
 
     async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, GuestSnapshotList list)
     {

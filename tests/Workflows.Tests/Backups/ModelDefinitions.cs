@@ -9,8 +9,11 @@ namespace OvirtSpm.Workflows.Tests.Backups;
 /// <summary>Answers a node's requests about guests from the model.</summary>
 sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefinitions
 {
+    /// <summary>The records are in another domain, to which this node passes requests on.</summary>
+    public bool HasNoRecords { get; init; }
+
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() =>
-        Task.FromResult<IReadOnlyList<DefinitionReply>>(world.Guests.ConvertAll(guest => guest.Describe()));
+        Task.FromResult<IReadOnlyList<DefinitionReply>>(HasNoRecords ? [] : world.Guests.ConvertAll(guest => guest.Describe()));
 
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) => TestCommand.CallAsync(step, () => AnswerAsync(step));
 

@@ -341,6 +341,21 @@ public sealed class WholeGuestTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData(1, GuestStates.Stopped)]
+    [InlineData(2, GuestStates.Unknown)]
+    public async Task A_guest_has_the_verdict_of_the_domain_that_lists_its_record(int domainsWithout, string state)
+    {
+        foreach (var node in world.Nodes.Take(domainsWithout))
+        {
+            node.Definitions = new ModelDefinitions(world, node) { HasNoRecords = true };
+        }
+
+        var info = await (await DescribeAsync(new(world.Nodes))).InfoAsync();
+
+        Assert.Equal((state, state), (info.Guest.State, info.Guest.Verdict?.State));
+    }
+
+    [Theory]
     [InlineData(null, 0)]
     [InlineData(TestNode.Name, 1)]
     public async Task Only_the_hosts_that_have_defined_a_guest_without_a_host_are_asked_for_edits(string? definedOn, int requests)
