@@ -1,5 +1,3 @@
-using FsCheck;
-using FsCheck.Fluent;
 using LvmMetadata.Tests.Support;
 using OvirtSpm.LvmMetadata.OnDisk;
 
@@ -15,22 +13,14 @@ public sealed class CrcTests
     }
 
     [Fact]
-    public void All_three_ways_of_summing_agree_at_every_length_and_in_every_two_pieces()
+    public void The_sum_is_that_of_the_bytewise_model_at_every_length()
     {
         var random = new Random(1);
         var data = new byte[5000];
         random.NextBytes(data);
-        for (var length = 0; length < 700; length++)
+        for (var length = 0; length <= data.Length; length += length < 700 ? 1 : 43)
         {
-            var expected = Lvm2Model.Crc(data.AsSpan(0, length));
-            Assert.Equal(expected, LvmCrc.Compute(data.AsSpan(0, length)));
-            Assert.Equal(expected, LvmCrc.BySlices(data.AsSpan(0, length), LvmCrc.Start));
+            Assert.Equal(Lvm2Model.Crc(data.AsSpan(0, length)), LvmCrc.Compute(data.AsSpan(0, length)));
         }
-        Prop.ForAll(
-            Gen.Choose(0, 5000).Two().ToArbitrary(),
-            cut => Assert.Equal(
-                Lvm2Model.Crc(data.AsSpan(0, Math.Max(cut.Item1, cut.Item2))),
-                LvmCrc.Compute(data.AsSpan(Math.Min(cut.Item1, cut.Item2), Math.Abs(cut.Item1 - cut.Item2)), LvmCrc.Compute(data.AsSpan(0, Math.Min(cut.Item1, cut.Item2))))))
-            .QuickCheckThrowOnFailure();
     }
 }

@@ -67,7 +67,8 @@ public sealed partial class VolumeGroupDraft
         Func<PhysicalVolume, bool>? alsoSeen = null)
     {
         var wanted = tags.Distinct().ToImmutableArray();
-        var problem = From.WriteRefusal ?? GroupRules.NewVolumeNameProblem(From.Name, name) ?? TagsProblem(wanted) ?? SizeProblem(extents);
+        var problem = From.WriteRefusal ?? GroupRules.NewVolumeNameProblem(From.Name, name)
+            ?? GroupRules.TagsProblem(wanted) ?? SizeProblem(extents);
         if (problem is not null)
         {
             return new EditOutcome.Refused(problem);
@@ -171,7 +172,7 @@ public sealed partial class VolumeGroupDraft
                 return new EditOutcome.NoSpace(run.Length, 0);
             }
         }
-        if (runs.Count == 0 || TagsProblem(wanted) is not null)
+        if (runs.Count == 0 || GroupRules.TagsProblem(wanted) is not null)
         {
             return new EditOutcome.Refused($"volume '{name}': no extents were specified, or it has tags that LVM does not allow");
         }
@@ -251,7 +252,7 @@ public sealed partial class VolumeGroupDraft
             return refused;
         }
         var next = TagSet.Change(volume.Tags, remove, add);
-        if (TagsProblem(next) is { } problem)
+        if (GroupRules.TagsProblem(next) is { } problem)
         {
             return new EditOutcome.Refused(problem);
         }
@@ -273,7 +274,7 @@ public sealed partial class VolumeGroupDraft
     public EditOutcome ChangeVgTags(IEnumerable<string> remove, IEnumerable<string> add)
     {
         var next = TagSet.Change(tags, remove, add);
-        if ((From.WriteRefusal ?? TagsProblem(next)) is { } problem)
+        if ((From.WriteRefusal ?? GroupRules.TagsProblem(next)) is { } problem)
         {
             return new EditOutcome.Refused(problem);
         }
@@ -375,18 +376,6 @@ public sealed partial class VolumeGroupDraft
         blockBytes += (after?.Text.Block.Length ?? 0) - (before?.Text.Block.Length ?? 0);
         byName = byName.With(known.Name, after);
         MoveEnd(before, after);
-    }
-
-    private static string? TagsProblem(ImmutableArray<string> tags)
-    {
-        foreach (var tag in tags)
-        {
-            if (GroupRules.TagProblem(tag) is { } problem)
-            {
-                return problem;
-            }
-        }
-        return null;
     }
 
     private string? SizeProblem(long extents) =>

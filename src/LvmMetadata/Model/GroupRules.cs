@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Immutable;
 
 namespace OvirtSpm.LvmMetadata.Model;
 
@@ -74,4 +75,16 @@ internal static class GroupRules
     public static string Short(string text) => text.Length <= 60 ? text : text[..57] + "...";
 
     private static int Hyphens(string text) => text.AsSpan().Count('-');
+
+    internal static string? TagsProblem(ImmutableArray<string> tags)
+    {
+        foreach (var tag in tags)
+        {
+            if (TagProblem(tag) is { } problem)
+            {
+                return problem;
+            }
+        }
+        return null;
+    }
 }

@@ -78,7 +78,7 @@ internal static class WriteRefusals
     /// <summary>Validates names, UUIDs and tags, which lvm2 checks when it writes but not when it reads.</summary>
     private static string? NamesAndTags(string group, ImmutableArray<string> tags, ImmutableArray<LogicalVolume> volumes)
     {
-        if ((GroupRules.NameProblem(group) ?? FirstTagProblem(tags)) is { } problem)
+        if ((GroupRules.NameProblem(group) ?? GroupRules.TagsProblem(tags)) is { } problem)
         {
             return problem;
         }
@@ -94,23 +94,11 @@ internal static class WriteRefusals
             {
                 return $"volume '{volume.Name}' has the uuid of another volume: {volume.Uuid}";
             }
-            if (volume.Tags != checkedTags && FirstTagProblem(volume.Tags) is { } tagProblem)
+            if (volume.Tags != checkedTags && GroupRules.TagsProblem(volume.Tags) is { } tagProblem)
             {
                 return $"volume '{volume.Name}': {tagProblem}";
             }
             checkedTags = volume.Tags;
-        }
-        return null;
-    }
-
-    private static string? FirstTagProblem(ImmutableArray<string> tags)
-    {
-        foreach (var tag in tags)
-        {
-            if (GroupRules.TagProblem(tag) is { } problem)
-            {
-                return problem;
-            }
         }
         return null;
     }

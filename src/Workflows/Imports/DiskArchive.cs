@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.IO.Compression;
+using System.IO.Hashing;
 using System.Text;
 using System.Text.RegularExpressions;
 using System.Text.Unicode;
 using OvirtSpm.Formats.Qcow2;
-using OvirtSpm.LvmMetadata.OnDisk;
 using OvirtSpm.Qemu;
 using Member = OvirtSpm.Workflows.Imports.ArchiveListing.Member;
 
@@ -50,16 +50,16 @@ sealed partial class DiskArchive(string path, string name, string? wanted, IProg
         var entry = zip.Entries.First(one => one.FullName == chosen && !IsLink(one));
         await using var content = !entry.IsEncrypted ? await entry.OpenAsync(stop)
             : throw Refusal.Unsupported($"{name} is encrypted. Extract it with 'unzip', and import the extracted file.");
-        var (piece, total, crc) = (new byte[SparseFile.PieceBytes], 0L, uint.MaxValue);
+        var (piece, total, crc) = (new byte[SparseFile.PieceBytes], 0L, new Crc32());
         while (await content.ReadAtLeastAsync(piece, piece.Length, throwOnEndOfStream: false, stop) is > 0 and var count)
         {
-            // ZipArchive does not check the CRC-32. LVM uses the same polynomial.
-            crc = LvmCrc.Compute(piece.AsSpan(0, count), crc);
+            // ZipArchive does not check the CRC-32.
+            crc.Append(piece.AsSpan(0, count));
             disk.Append(piece, count);
             progress.Report((double)(total += count) / entry.Length);
         }
         disk.Flush();
-        if ((total, ~crc) != (entry.Length, entry.Crc32))
+        if ((total, crc.GetCurrentHashAsUInt32()) != (entry.Length, entry.Crc32))
         {
             throw new InvalidDataException($"'{entry.FullName}' does not match its CRC");
         }
