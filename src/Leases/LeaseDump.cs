@@ -16,24 +16,6 @@ public static class LeaseDump
     public sealed record ResourceView(
         RecordError LeaderError, LeaderRecord? Leader, RecordError RequestError, RequestRecord Request, IReadOnlyList<VoteSector> Votes);
 
-    /// <summary>The geometry stated by the first leader at <paramref name="offsetBytes"/>, of either kind.</summary>
-    /// <remarks>The read is 4096 bytes long, which is valid for both sector sizes.</remarks>
-    /// <exception cref="IOException">The storage failed.</exception>
-    public static async ValueTask<(LeaderKind Kind, LeaseGeometry Geometry)?> DetectAsync(ILeaseArea area, long offsetBytes)
-    {
-        var head = new byte[4096];
-        await area.ReadAsync(offsetBytes, head);
-        foreach (var kind in new[] { LeaderKind.HostId, LeaderKind.Resource })
-        {
-            if (LeaderRecord.TryParse(kind, head, out var leader) == RecordError.None && LeaseGeometry.TryFrom(leader!, out var geometry))
-            {
-                return (kind, geometry);
-            }
-        }
-
-        return null;
-    }
-
     /// <summary>All host ids that were ever used, and every damaged sector.</summary>
     /// <exception cref="IOException">The storage failed.</exception>
     public static async ValueTask<IReadOnlyList<HostSector>> HostsAsync(ILeaseArea area, LeaseGeometry geometry)

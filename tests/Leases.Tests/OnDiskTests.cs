@@ -96,8 +96,10 @@ public class OnDiskTests
     [Fact]
     public async Task A_live_pool_is_shown_with_its_holder_its_versions_and_its_sharers()
     {
-        var held = new MemoryArea(Fixture.Unzip("live/pool-ex-held.bin.gz"));
-        var geometry = (await LeaseDump.DetectAsync(held, 0))!.Value.Geometry;
+        var image = Fixture.Unzip("live/pool-ex-held.bin.gz");
+        var held = new MemoryArea(image);
+        Assert.Equal(RecordError.None, LeaderRecord.TryParse(LeaderKind.HostId, image, out var first));
+        Assert.True(LeaseGeometry.TryFrom(first!, out var geometry));
         Assert.Equal([1, 2], (await LeaseDump.HostsAsync(held, geometry)).Select(h => h.HostId));
         var resource = await LeaseDump.ResourceAsync(held, MiB, geometry);
         Assert.Equal((1ul, 1ul, 1ul), (resource.Leader!.OwnerId, resource.Leader.OwnerGeneration, resource.Leader.LeaseVersion));
