@@ -1,17 +1,11 @@
+using OvirtSpm.Linux;
+
 namespace OvirtSpm.Qemu;
 
 /// <summary>A process's output and input as one stream.</summary>
-sealed class PipeStream(Stream output, Stream input) : Stream
+sealed class PipeStream(Stream output, Stream input) : SequentialStream
 {
-    public override bool CanRead => true;
-
     public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => output.ReadAsync(buffer, cancellationToken);
 
@@ -28,10 +22,6 @@ sealed class PipeStream(Stream output, Stream input) : Stream
     public override int Read(byte[] buffer, int offset, int count) => output.Read(buffer, offset, count);
 
     public override void Write(byte[] buffer, int offset, int count) => input.Write(buffer, offset, count);
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -6,7 +6,7 @@ namespace OvirtSpm.Linux.Rings;
 
 /// <summary>A socket stream with its own <see cref="Ring"/>. After a read, the caller continues on that ring's thread.</summary>
 /// <remarks>One reader and one writer at a time, from any thread. Small writes are gathered, and sent before the thread waits again.</remarks>
-sealed class RingStream : Stream
+sealed class RingStream : SequentialStream
 {
     public const int BufferBytes = 72 << 10;
 
@@ -43,15 +43,7 @@ sealed class RingStream : Stream
         receiver = new RingReceiver(ring, descriptor);
     }
 
-    public override bool CanRead => true;
-
     public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         Ring.Current == ring ? receiver.ReadAsync(buffer, cancellationToken) : ReadOnRingAsync(buffer, cancellationToken);
@@ -66,14 +58,6 @@ sealed class RingStream : Stream
     }
 
     public override void Flush() => throw new NotSupportedException();
-
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {
