@@ -17,20 +17,13 @@ sealed class EventView(EventArea area)
     /// <exception cref="IOException">The device failed.</exception>
     public async Task<IReadOnlyList<PoolEvent>> ReadAsync()
     {
-        await turn.WaitAsync();
-        try
+        using var held = await turn.EnterAsync();
+        if (known is null || await area.HasNewsAsync(known))
         {
-            if (known is null || await area.HasNewsAsync(known))
-            {
-                var read = await area.ReadAsync();
-                (events, known) = ([.. read.EntriesOf(Series).Select(entry => Parse(entry.Manifest, entry.Payload.Span) is { } known ? known with { Number = entry.Number } : null).OfType<PoolEvent>()], read.End);
-            }
-            return events;
+            var read = await area.ReadAsync();
+            (events, known) = ([.. read.EntriesOf(Series).Select(entry => Parse(entry.Manifest, entry.Payload.Span) is { } known ? known with { Number = entry.Number } : null).OfType<PoolEvent>()], read.End);
         }
-        finally
-        {
-            turn.Release();
-        }
+        return events;
     }
 
     /// <returns>Null if the entry is not a pool event in a format that this release knows.</returns>

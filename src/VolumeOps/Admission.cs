@@ -141,7 +141,7 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
 
     async Task RememberNameAsync(string name)
     {
-        await remembering.WaitAsync();
+        using var turn = await remembering.EnterAsync();
         try
         {
             await pool.AskAsync(new SpaceRequest { FormerName = name });
@@ -149,10 +149,6 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
         catch (Refusal full) when (full.Code == RefusalCode.NoSpace)
         {
             // A deletion must work in a full domain.
-        }
-        finally
-        {
-            remembering.Release();
         }
     }
 }

@@ -22,7 +22,6 @@ public partial class ArchitectureTests
     static readonly string[] LongClasses =
     [
         "ResourceLease", "SpmRole", "VolumeGroupDraft", "GuestWatch", "LeaseKeeper", "VolumeExport", "NodeClient", "TailedVolume",
-        "FileActivator",
     ];
 
     static readonly string Root = Clone.Root;

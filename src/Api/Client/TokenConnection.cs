@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Api.Client;
 
@@ -51,16 +52,9 @@ sealed class TokenConnection : DelegatingHandler
     {
         if (!isKnown)
         {
-            await one.WaitAsync(cancellationToken);
-            try
-            {
-                mine = isKnown ? mine : await VerifyPoolAsync(new Uri(request.RequestUri!, AuthorityPath), cancellationToken);
-                isKnown = true;
-            }
-            finally
-            {
-                one.Release();
-            }
+            using var turn = await one.EnterAsync(cancellationToken);
+            mine = isKnown ? mine : await VerifyPoolAsync(new Uri(request.RequestUri!, AuthorityPath), cancellationToken);
+            isKnown = true;
         }
         request.Headers.Host = ServerName;
         request.Headers.Authorization = mine is null ? null : new AuthenticationHeaderValue("Bearer", mine.Reveal());

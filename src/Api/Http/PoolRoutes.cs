@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using OvirtSpm.Api.Tasks;
+using OvirtSpm.Coordination;
 using static System.Net.Http.HttpMethod;
 
 namespace OvirtSpm.Api.Http;
@@ -166,14 +167,7 @@ static class PoolRoutes
 
     static async Task<object> ReadAsync(INodeService node, HttpRequest http, IPoolRequest request, SemaphoreSlim reading)
     {
-        await reading.WaitAsync(http.HttpContext.RequestAborted);
-        try
-        {
-            return await request.AskAsync(node);
-        }
-        finally
-        {
-            reading.Release();
-        }
+        using var turn = await reading.EnterAsync(http.HttpContext.RequestAborted);
+        return await request.AskAsync(node);
     }
 }

@@ -149,18 +149,11 @@ sealed class GrantChanges(IControlArea controlArea, PoolFence fence, TimeProvide
 
     async Task<T> SerializedAsync<T>(Func<Task<T>> change)
     {
-        await one.WaitAsync();
-        try
-        {
-            var result = await change();
-            // R1: do not acknowledge after the deadline, because another SPM may already have read the old state.
-            return fence.MayWrite() ? result : throw Refusal.Unknown(
-                "this host stopped being SPM while it was updating the access list. It is safe to retry.");
-        }
-        finally
-        {
-            one.Release();
-        }
+        using var turn = await one.EnterAsync();
+        var result = await change();
+        // R1: do not acknowledge after the deadline, because another SPM may already have read the old state.
+        return fence.MayWrite() ? result : throw Refusal.Unknown(
+            "this host stopped being SPM while it was updating the access list. It is safe to retry.");
     }
 
     /// <summary>Truncates the caller's description. The name comes first, so host ids and addresses are cut before it.</summary>

@@ -19,15 +19,8 @@ sealed class EventStore(EventArea area, PoolFence fence)
     /// <param name="stop">Cancels the wait, but not a read that has started.</param>
     public async Task<EventReading> ReadAsync(CancellationToken stop = default)
     {
-        await turn.WaitAsync(stop);
-        try
-        {
-            return known ??= await area.ReadAsync();
-        }
-        finally
-        {
-            turn.Release();
-        }
+        using var held = await turn.EnterAsync(stop);
+        return known ??= await area.ReadAsync();
     }
 
     /// <returns>True if the entries of an atomic group do not fit in one block.</returns>
@@ -40,7 +33,7 @@ sealed class EventStore(EventArea area, PoolFence fence)
     /// <exception cref="IOException">The device failed. Some groups may have been written.</exception>
     public async Task AppendAsync(IReadOnlyList<IReadOnlyList<EventEntry>> groups, CancellationToken stop = default)
     {
-        await turn.WaitAsync(stop);
+        using var held = await turn.EnterAsync(stop);
         try
         {
             writer ??= new EventWriter(area.Pool, area.SectorSize, fence.Epoch, known ?? await area.ReadAsync());
@@ -67,10 +60,6 @@ sealed class EventStore(EventArea area, PoolFence fence)
             // The state on disk is unknown, so reread it before the next append.
             writer = null;
             throw;
-        }
-        finally
-        {
-            turn.Release();
         }
     }
 

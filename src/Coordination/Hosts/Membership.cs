@@ -176,17 +176,10 @@ sealed class Membership(
     /// <exception cref="Refusal">A value does not fit in its field of the record.</exception>
     public async Task PublishMemberAsync(Func<ulong, MemberRecord> record)
     {
-        await publishing.WaitAsync();
-        try
+        using var turn = await publishing.EnterAsync();
+        if (IsValid && !isLeaving)
         {
-            if (IsValid && !isLeaving)
-            {
-                await members.PublishAsync(identity.HostId, record);
-            }
-        }
-        finally
-        {
-            publishing.Release();
+            await members.PublishAsync(identity.HostId, record);
         }
     }
 

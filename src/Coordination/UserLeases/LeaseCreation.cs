@@ -89,19 +89,12 @@ sealed class LeaseCreation(IControlArea controlArea, PoolFence fence, TimeProvid
 
     async Task<T> SerializedAsync<T>(Func<Task<T>> change)
     {
-        await mutex.WaitAsync();
-        try
-        {
-            var result = await change();
-            // R1: the last write was issued in time, but it is known to precede a successor's writes only if the term has not ended.
-            return fence.MayWrite() ? result : throw Refusal.Unknown(
-                "this host stopped being SPM while it was updating the lease index. Check the result with 'spm lease list'; " +
-                "it is safe to retry.");
-        }
-        finally
-        {
-            mutex.Release();
-        }
+        using var turn = await mutex.EnterAsync();
+        var result = await change();
+        // R1: the last write was issued in time, but it is known to precede a successor's writes only if the term has not ended.
+        return fence.MayWrite() ? result : throw Refusal.Unknown(
+            "this host stopped being SPM while it was updating the lease index. Check the result with 'spm lease list'; " +
+            "it is safe to retry.");
     }
 
     async Task<LeaseReply> CreateLeaseAsync(string name)

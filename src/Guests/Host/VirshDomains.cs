@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Xml.Linq;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Guests.Host;
 
@@ -98,15 +99,7 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
             await edit();
             return;
         }
-        var turn = turns.GetOrAdd(guest, _ => new SemaphoreSlim(1));
-        await turn.WaitAsync();
-        try
-        {
-            await edit();
-        }
-        finally
-        {
-            turn.Release();
-        }
+        using var turn = await turns.GetOrAdd(guest, _ => new SemaphoreSlim(1)).EnterAsync();
+        await edit();
     }
 }

@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>R52: keeps each <see cref="DriveEntry"/> of libvirt's domains current.</summary>
@@ -35,19 +37,12 @@ sealed class DiskMetadata(LiveHost host, DomainDisks poolDisks)
     /// <param name="attached">The target of a drive that the user has just given a disk. Its entry is replaced.</param>
     public async Task RecordAsync(Guid domain, string? attached = null)
     {
-        await writing.WaitAsync();
-        try
+        using var turn = await writing.EnterAsync();
+        var current = await host.Libvirt.CurrentAsync($"{domain}");
+        await WriteAsync(current, attached);
+        if (current.IsRunning && await host.Libvirt.StoredAsync(domain) is { } stored)
         {
-            var current = await host.Libvirt.CurrentAsync($"{domain}");
-            await WriteAsync(current, attached);
-            if (current.IsRunning && await host.Libvirt.StoredAsync(domain) is { } stored)
-            {
-                await WriteAsync(stored, attached);
-            }
-        }
-        finally
-        {
-            writing.Release();
+            await WriteAsync(stored, attached);
         }
     }
 

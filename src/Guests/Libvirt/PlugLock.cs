@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Guests.Libvirt;
 
 /// <summary>Held while a disk is plugged in. It has an attachment before it has a drive, and would look unplugged.</summary>
@@ -9,15 +11,8 @@ sealed class PlugLock
 
     public async Task<T> RunAsync<T>(Func<Task<T>> change)
     {
-        await gate.WaitAsync();
-        try
-        {
-            return await change();
-        }
-        finally
-        {
-            gate.Release();
-        }
+        using var turn = await gate.EnterAsync();
+        return await change();
     }
 
     public Task RunAsync(Func<Task> change) => RunAsync(async () =>

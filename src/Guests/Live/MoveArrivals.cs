@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Guests.Live;
 
@@ -117,14 +118,7 @@ sealed class MoveArrivals(LiveHost host)
 
     async Task SerializedAsync(Func<Task> step)
     {
-        await mutex.WaitAsync();
-        try
-        {
-            await step();
-        }
-        finally
-        {
-            mutex.Release();
-        }
+        using var turn = await mutex.EnterAsync();
+        await step();
     }
 }

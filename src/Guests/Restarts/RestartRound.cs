@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Guests.Restarts;
 
@@ -89,8 +90,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
     /// <returns>Null if the host does not answer.</returns>
     async Task<RestartReply?> AskAsync(HostStanding member, WantedGuest guest, RestartRequest request)
     {
-        var turn = turns.GetOrAdd(member.Id, _ => new SemaphoreSlim(StartsPerHost));
-        await turn.WaitAsync();
+        using var turn = await turns.GetOrAdd(member.Id, _ => new SemaphoreSlim(StartsPerHost)).EnterAsync();
         try
         {
             return await nodeOf(member).RestartAsync($"{guest.Guest}", request);
@@ -99,10 +99,6 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         {
             DiagnosticLog.Tasks.Debug($"'{member.Name}' has not answered the restart of guest '{guest.Name}': {failed.Message}");
             return null;
-        }
-        finally
-        {
-            turn.Release();
         }
     }
 

@@ -74,42 +74,28 @@ sealed class RecordChanges(Membership membership)
     /// <summary>Tells the other hosts that this one announces its writes. Each generation of its host id needs that once.</summary>
     public async Task BeginAsync()
     {
-        await writing.WaitAsync();
-        try
+        using var turn = await writing.EnterAsync();
+        if (own?.Epoch != membership.Generation)
         {
-            if (own?.Epoch != membership.Generation)
-            {
-                await TryAnnounceAsync(SlotChanges.NoKey);
-            }
-        }
-        finally
-        {
-            writing.Release();
+            await TryAnnounceAsync(SlotChanges.NoKey);
         }
     }
 
     /// <summary>Runs one write at a time, because readers take all but the newest announced write to be complete.</summary>
     public async Task WriteAsync(Guid volume, Func<Task> write)
     {
-        await writing.WaitAsync();
+        using var turn = await writing.EnterAsync();
         try
         {
-            try
-            {
-                await AnnounceAsync(SlotChanges.KeyOf(volume));
-            }
-            catch (IOException full) when (full.HResult == NoSpace && announcingIn != membership.Generation)
-            {
-                // The sector has no block in a full file system. The other hosts rely on no announcement of this one then.
-                gapIn = membership.Generation;
-            }
-            await write();
-            await TryAnnounceAsync(SlotChanges.NoKey);
+            await AnnounceAsync(SlotChanges.KeyOf(volume));
         }
-        finally
+        catch (IOException full) when (full.HResult == NoSpace && announcingIn != membership.Generation)
         {
-            writing.Release();
+            // The sector has no block in a full file system. The other hosts rely on no announcement of this one then.
+            gapIn = membership.Generation;
         }
+        await write();
+        await TryAnnounceAsync(SlotChanges.NoKey);
     }
 
     /// <param name="earlier">Null for a host that had never joined.</param>

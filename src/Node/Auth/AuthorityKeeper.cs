@@ -78,15 +78,10 @@ sealed class AuthorityKeeper(
     public async Task<AuthorityReply> RenewAsync()
     {
         AuthorityReply made;
-        await one.WaitAsync();
-        try
+        using (await one.EnterAsync())
         {
             var before = (await store.ReadAuthorityAsync()).Newest;
             made = (await InstallAsync(GrantList.PinOf(before), Authority.Create(controlArea.Superblock.Pool))).Reply;
-        }
-        finally
-        {
-            one.Release();
         }
         // Give all hosts time to switch to the new CA, because the caller may contact any of them next.
         await Task.Delay(PollInterval + RetryInterval, clock);
@@ -95,42 +90,35 @@ sealed class AuthorityKeeper(
 
     internal async Task RefreshAsync(CancellationToken stop)
     {
-        await one.WaitAsync(stop);
-        try
+        using var turn = await one.EnterAsync(stop);
+        if ((await store.ReadAuthorityAsync()).Newest is not { } record)
         {
-            if ((await store.ReadAuthorityAsync()).Newest is not { } record)
+            if (leading() is not null)
             {
-                if (leading() is not null)
-                {
-                    // This also covers damage to both copies. Reusing the previous key then keeps all tokens valid.
-                    await InstallAsync(null, Authority.Create(controlArea.Superblock.Pool, Former()));
-                }
+                // This also covers damage to both copies. Reusing the previous key then keeps all tokens valid.
+                await InstallAsync(null, Authority.Create(controlArea.Superblock.Pool, Former()));
+            }
+            return;
+        }
+        if (own is null || !own.Certificate.AsSpan().SequenceEqual(record.Certificate))
+        {
+            var found = Read(GrantList.PinOf(record)!, record.Certificate) ?? await FetchAsync(record.Certificate, stop);
+            failures = found is null ? failures + 1 : 0;
+            if (found is null)
+            {
                 return;
             }
-            if (own is null || !own.Certificate.AsSpan().SequenceEqual(record.Certificate))
-            {
-                var found = Read(GrantList.PinOf(record)!, record.Certificate) ?? await FetchAsync(record.Certificate, stop);
-                failures = found is null ? failures + 1 : 0;
-                if (found is null)
-                {
-                    return;
-                }
-                Use(found);
-            }
-            if (!own!.HasKeyUsage && leading() is not null)
-            {
-                // Reissue the CA with the same key and name, so that tokens and copies of the old certificate stay valid.
-                await InstallAsync(own.Pin, Authority.Create(controlArea.Superblock.Pool, own.Key));
-            }
-            // The certificate's dates are on the wall clock, which may be corrected in either direction.
-            if ((clock.GetUtcNow() - signedAt).Duration() >= SignEvery)
-            {
-                Sign();
-            }
+            Use(found);
         }
-        finally
+        if (!own!.HasKeyUsage && leading() is not null)
         {
-            one.Release();
+            // Reissue the CA with the same key and name, so that tokens and copies of the old certificate stay valid.
+            await InstallAsync(own.Pin, Authority.Create(controlArea.Superblock.Pool, own.Key));
+        }
+        // The certificate's dates are on the wall clock, which may be corrected in either direction.
+        if ((clock.GetUtcNow() - signedAt).Duration() >= SignEvery)
+        {
+            Sign();
         }
     }
 

@@ -48,17 +48,10 @@ sealed class TokenValidator(AccessStore store, TimeProvider clock)
     /// </summary>
     async Task RefreshAsync(CachedGrant grant, int number, byte[] hash)
     {
-        await guessing.WaitAsync();
-        try
+        using var turn = await guessing.EnterAsync();
+        if (!Matches(grant.Known, hash))
         {
-            if (!Matches(grant.Known, hash))
-            {
-                await grant.RefreshAsync(() => store.ReadGrantAsync(number), clock, MissCacheTime);
-            }
-        }
-        finally
-        {
-            guessing.Release();
+            await grant.RefreshAsync(() => store.ReadGrantAsync(number), clock, MissCacheTime);
         }
     }
 

@@ -6,8 +6,9 @@ namespace OvirtSpm.Storage.Files;
 sealed partial class FileActivator
 {
     /// <summary>Activates a single layer for writing, even if a live operation has marked it.</summary>
-    public Task OpenAsync(Guid volume) => ExclusivelyAsync(async () =>
+    public async Task OpenAsync(Guid volume)
     {
+        using var turn = await changing.EnterAsync();
         RefuseWithoutHostId();
         var there = new ActiveFile(await ReadAsync(volume), VolumeUser.Of(membership, volume, VolumeUse.Write));
         if (!uses.TryHold(volume))
@@ -24,10 +25,11 @@ sealed partial class FileActivator
             await RemoveAsync([there]);
             throw;
         }
-    });
+    }
 
-    public Task SetUseAsync(Guid volume, LayerUse use) => ExclusivelyAsync(async () =>
+    public async Task SetUseAsync(Guid volume, LayerUse use)
     {
+        using var turn = await changing.EnterAsync();
         var there = Find(volume) ?? throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
         var onlyReads = use is LayerUse.Below or LayerUse.Yielded;
         var entry = there.Entry with { Use = onlyReads ? VolumeUse.Read : there.ReadOnly ? VolumeUse.Write : there.Entry.Use };
@@ -53,18 +55,19 @@ sealed partial class FileActivator
             await uses.PutAsync(there.Entry);
             throw;
         }
-    });
+    }
 
     /// <param name="formerChild">If set, the volume stays active if it was activated explicitly or has another active child.</param>
-    public Task CloseAsync(Guid volume, Guid? formerChild) => ExclusivelyAsync(async () =>
+    public async Task CloseAsync(Guid volume, Guid? formerChild)
     {
+        using var turn = await changing.EnterAsync();
         var files = formerChild is not null ? await domain.Storage.RecentAsync() : null;
         bool HasOtherActiveChild(FileTable table) => active.Keys.Any(other => other != formerChild && table.Find(other)?.Parent == volume);
         if (Find(volume) is { } there && (files is null || (there.IsBelow && !HasOtherActiveChild(files))))
         {
             await RemoveAsync([there]);
         }
-    });
+    }
 
     public async Task<IReadOnlyList<(int Host, bool Writes)>> OtherUsersAsync(Guid volume) =>
     [
@@ -88,17 +91,4 @@ sealed partial class FileActivator
 
     async Task<FileVolume> ReadAsync(Guid volume) => (await domain.Storage.RecentAsync($"{volume}")).File(volume)
         ?? throw Refusal.NotFound($"volume {volume} was deleted meanwhile.");
-
-    async Task ExclusivelyAsync(Func<Task> change)
-    {
-        await changing.WaitAsync();
-        try
-        {
-            await change();
-        }
-        finally
-        {
-            changing.Release();
-        }
-    }
 }

@@ -47,24 +47,17 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
         {
             throw Refusal.Invalid("a volume can be exclusive only when it is activated for writing. Leave out --exclusive or --read-only.");
         }
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        RefuseWithoutHostId();
+        var before = await domain.Storage.RecentAsync(reference);
+        var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.All);
+        var use = readOnly ? VolumeUse.Read : exclusive ? VolumeUse.Exclusive : VolumeUse.Write;
+        if (Find(volume.Uuid) is { IsBelow: false } there && there.Entry.Use != use)
         {
-            RefuseWithoutHostId();
-            var before = await domain.Storage.RecentAsync(reference);
-            var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.All);
-            var use = readOnly ? VolumeUse.Read : exclusive ? VolumeUse.Exclusive : VolumeUse.Write;
-            if (Find(volume.Uuid) is { IsBelow: false } there && there.Entry.Use != use)
-            {
-                throw Refusal.Conflict($"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
-            }
-            AdoptOrphans(before, volume.Uuid);
-            return await ActivateAsync(ChainOf(before, volume.Name), use);
+            throw Refusal.Conflict($"volume {volume.Name} is active here {(there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing")}; deactivate it first.");
         }
-        finally
-        {
-            changing.Release();
-        }
+        AdoptOrphans(before, volume.Uuid);
+        return await ActivateAsync(ChainOf(before, volume.Name), use);
     }
 
     /// <summary>
@@ -128,45 +121,38 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     /// <param name="force">Deactivate even if a program has the file open. That program keeps the file and its locks.</param>
     public async Task DeactivateAsync(Guid volume, bool force, Func<string> users)
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        var there = Find(volume);
+        if (there is null && !active.Values.Any(other => other is { IsRestored: true, ReadOnly: true }))
         {
-            var there = Find(volume);
-            if (there is null && !active.Values.Any(other => other is { IsRestored: true, ReadOnly: true }))
+            return;
+        }
+        var files = await domain.Storage.RecentAsync();
+        AdoptOrphans(files, volume);
+        var chains = active.Values.Where(other => !other.IsBelow && other.Volume != volume && files.Find(other.Volume) is not null)
+            .Select(other => (Top: other, Layers: ChainOrSelf(files, other.Volume))).ToList();
+        if (chains.FirstOrDefault(chain => chain.Layers.Contains(volume)) is { Top: { } user })
+        {
+            if (there is { ReadOnly: true, IsBelow: false })
             {
+                // Drop the explicit activation, but keep the volume active as a backing layer.
+                active = active.SetItem(volume, there with { IsBelow = true });
                 return;
             }
-            var files = await domain.Storage.RecentAsync();
-            AdoptOrphans(files, volume);
-            var chains = active.Values.Where(other => !other.IsBelow && other.Volume != volume && files.Find(other.Volume) is not null)
-                .Select(other => (Top: other, Layers: ChainOrSelf(files, other.Volume))).ToList();
-            if (chains.FirstOrDefault(chain => chain.Layers.Contains(volume)) is { Top: { } user })
-            {
-                if (there is { ReadOnly: true, IsBelow: false })
-                {
-                    // Drop the explicit activation, but keep the volume active as a backing layer.
-                    active = active.SetItem(volume, there with { IsBelow = true });
-                    return;
-                }
-                throw Refusal.Conflict($"volume {volume} is a parent of {user.Volume}, which is active here; deactivate that one first.");
-            }
-            if (!force && there is { ReadOnly: false } && domain.Storage.IsOpen(there.File)
-                && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))
-            {
-                throw Refusal.Conflict(
-                    $"volume {volume}{(there.File.Info.Alias is { } alias ? $" ('{alias}')" : "")} is in use by {users()}. "
-                        + "Stop that first. With --force it is marked as deactivated, but the program keeps the file open and locked.");
-            }
-            var needed = chains.SelectMany(chain => chain.Layers).ToHashSet();
-            var below = ChainOrSelf(files, volume).Where(layer => layer != volume && !needed.Contains(layer)).Select(Find).OfType<ActiveFile>().Where(layer => layer.IsBelow);
-            // If the disk was not active, remove only idle layers: after a merge, a guest may be running on the parent.
-            await RemoveAsync(
-                there is null ? [.. below.Where(layer => layer.ReadOnly && !domain.Storage.IsOpen(layer.File))] : [there, .. below]);
+            throw Refusal.Conflict($"volume {volume} is a parent of {user.Volume}, which is active here; deactivate that one first.");
         }
-        finally
+        if (!force && there is { ReadOnly: false } && domain.Storage.IsOpen(there.File)
+            && !(await uses.AllAsync()).Any(other => other.Volume == volume && other.HostId != there.Entry.HostId))
         {
-            changing.Release();
+            throw Refusal.Conflict(
+                $"volume {volume}{(there.File.Info.Alias is { } alias ? $" ('{alias}')" : "")} is in use by {users()}. "
+                    + "Stop that first. With --force it is marked as deactivated, but the program keeps the file open and locked.");
         }
+        var needed = chains.SelectMany(chain => chain.Layers).ToHashSet();
+        var below = ChainOrSelf(files, volume).Where(layer => layer != volume && !needed.Contains(layer)).Select(Find).OfType<ActiveFile>().Where(layer => layer.IsBelow);
+        // If the disk was not active, remove only idle layers: after a merge, a guest may be running on the parent.
+        await RemoveAsync(
+            there is null ? [.. below.Where(layer => layer.ReadOnly && !domain.Storage.IsOpen(layer.File))] : [there, .. below]);
     }
 
     /// <summary>
@@ -176,54 +162,47 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
     /// <returns>A message about the activations of an earlier boot, if any were removed.</returns>
     public async Task<IReadOnlyList<string>> FollowAsync()
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        var all = await uses.AllAsync();
+        var own = all.Where(user => user.HostId == membership.Identity.HostId && user.Use != VolumeUse.Work).ToList();
+        var machine = VolumeUser.OwnerOf(membership.Identity.MapOwner);
+        foreach (var gone in active.Values.Where(there => !own.Exists(user => user.Volume == there.Volume)))
         {
-            var all = await uses.AllAsync();
-            var own = all.Where(user => user.HostId == membership.Identity.HostId && user.Use != VolumeUse.Work).ToList();
-            var machine = VolumeUser.OwnerOf(membership.Identity.MapOwner);
-            foreach (var gone in active.Values.Where(there => !own.Exists(user => user.Volume == there.Volume)))
-            {
-                Forget(gone);
-            }
-            var found = own.Where(user => user.Owner == machine && Find(user.Volume) is null).ToList();
-            if (found.Count > 0)
-            {
-                var files = await domain.Storage.RecentAsync();
-                var known = found.Select(user => (User: user, File: files.File(user.Volume))).Where(one => one.File is not null && uses.TryHold(one.User.Volume)).ToList();
-                var under = known.SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
-                active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User)
-                {
-                    IsBelow = under.Contains(one.User.Volume), IsRestored = true,
-                })));
-                // A snapshot that a node of version 1.4.0 took during an upgrade is still writable.
-                var parents = known.Where(one => one.User.Use == VolumeUse.Read && under.Contains(one.User.Volume));
-                await protection.SetAsync(parents.Select(one => one.File!));
-            }
-            if (!membership.IsValid)
-            {
-                return [];
-            }
-            // Guests of an earlier boot are gone. Those of another machine that had this host id are protected by their file locks.
-            var former = own.Where(user => user.Owner != machine).ToList();
-            foreach (var entry in former)
-            {
-                await uses.RemoveAsync(entry);
-            }
-            foreach (var there in active.Values.Where(there => there.Entry.Generation != membership.Generation))
-            {
-                var renewed = there.Entry with { Generation = membership.Generation };
-                await uses.PutAsync(renewed);
-                active = active.SetItem(there.Volume, there with { Entry = renewed });
-            }
-            await Superseded.CheckAsync(all);
-            return former.Count == 0 ? [] : [$"{former.Count} volumes were active here before this host rebooted; "
-                + "they are no longer active"];
+            Forget(gone);
         }
-        finally
+        var found = own.Where(user => user.Owner == machine && Find(user.Volume) is null).ToList();
+        if (found.Count > 0)
         {
-            changing.Release();
+            var files = await domain.Storage.RecentAsync();
+            var known = found.Select(user => (User: user, File: files.File(user.Volume))).Where(one => one.File is not null && uses.TryHold(one.User.Volume)).ToList();
+            var under = known.SelectMany(one => ChainOrSelf(files, one.User.Volume).Skip(1)).ToHashSet();
+            active = active.AddRange(known.Select(one => KeyValuePair.Create(one.User.Volume, new ActiveFile(one.File!, one.User)
+            {
+                IsBelow = under.Contains(one.User.Volume), IsRestored = true,
+            })));
+            // A snapshot that a node of version 1.4.0 took during an upgrade is still writable.
+            var parents = known.Where(one => one.User.Use == VolumeUse.Read && under.Contains(one.User.Volume));
+            await protection.SetAsync(parents.Select(one => one.File!));
         }
+        if (!membership.IsValid)
+        {
+            return [];
+        }
+        // Guests of an earlier boot are gone. Those of another machine that had this host id are protected by their file locks.
+        var former = own.Where(user => user.Owner != machine).ToList();
+        foreach (var entry in former)
+        {
+            await uses.RemoveAsync(entry);
+        }
+        foreach (var there in active.Values.Where(there => there.Entry.Generation != membership.Generation))
+        {
+            var renewed = there.Entry with { Generation = membership.Generation };
+            await uses.PutAsync(renewed);
+            active = active.SetItem(there.Volume, there with { Entry = renewed });
+        }
+        await Superseded.CheckAsync(all);
+        return former.Count == 0 ? [] : [$"{former.Count} volumes were active here before this host rebooted; "
+            + "they are no longer active"];
     }
 
     /// <summary>Refreshes the allocated sizes of the active files, for display.</summary>

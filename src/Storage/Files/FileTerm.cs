@@ -271,11 +271,7 @@ sealed class FileTerm : ITerm
     /// Serializes multi-step changes to image directories, so that a deletion cannot remove a directory while a volume is being added to
     /// it.
     /// </summary>
-    public async Task<IDisposable> LockFoldersAsync()
-    {
-        await folders.WaitAsync();
-        return new Releaser(folders);
-    }
+    public async Task<IDisposable> LockFoldersAsync() => await folders.EnterAsync();
 
     /// <summary>Records an operation durably in the journal. Call this before the operation's first step.</summary>
     public async Task<JournalRecord.Begun> BeginAsync(OperationKind kind, RequestId? request, Guid volume, long fromBytes = 0, long toBytes = 0)
@@ -331,15 +327,8 @@ sealed class FileTerm : ITerm
     /// <returns>False if the fence does not permit the write.</returns>
     async Task<bool> WriteJournalAsync()
     {
-        await writing.WaitAsync();
-        try
-        {
-            return await Journal.AppendAsync(Fence);
-        }
-        finally
-        {
-            writing.Release();
-        }
+        using var turn = await writing.EnterAsync();
+        return await Journal.AppendAsync(Fence);
     }
 
     /// <summary>
@@ -373,11 +362,6 @@ sealed class FileTerm : ITerm
             // Only an SPM writes Work entries, so this one is from an earlier term.
             await uses.RemoveAsync(over);
         }
-    }
-
-    sealed class Releaser(SemaphoreSlim gate) : IDisposable
-    {
-        public void Dispose() => gate.Release();
     }
 
     public static async Task<IReadOnlyList<ulong>> FormerAsync(IShare share) =>

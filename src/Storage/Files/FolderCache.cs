@@ -25,21 +25,14 @@ sealed class FolderCache(FileDomain domain)
     public async Task<IReadOnlyList<ImageFolder>> ScanAsync(CancellationToken stop)
     {
         var tooEarly = Interlocked.Read(ref scansStarted);
-        await scanning.WaitAsync(stop);
-        try
+        using var turn = await scanning.EnterAsync(stop);
+        if (lastScan.Number <= tooEarly)
         {
-            if (lastScan.Number <= tooEarly)
-            {
-                var number = Interlocked.Increment(ref scansStarted);
-                var survey = await SurveyAsync();
-                lastScan = (number, await CompleteAsync(survey with { Unchanged = [] }, stop));
-            }
-            return lastScan.Folders;
+            var number = Interlocked.Increment(ref scansStarted);
+            var survey = await SurveyAsync();
+            lastScan = (number, await CompleteAsync(survey with { Unchanged = [] }, stop));
         }
-        finally
-        {
-            scanning.Release();
-        }
+        return lastScan.Folders;
     }
 
     /// <summary>The volumes of all directories, of which only the changed ones are read. The caller must not change the table.</summary>
@@ -88,16 +81,9 @@ sealed class FolderCache(FileDomain domain)
             // Nothing can be kept, so all that callers can share is a scan.
             return await ScanAsync(CancellationToken.None);
         }
-        await scanning.WaitAsync();
-        try
-        {
-            // The caller before this one may have filled the cache.
-            return await CompleteAsync(await SurveyAsync(), CancellationToken.None);
-        }
-        finally
-        {
-            scanning.Release();
-        }
+        using var turn = await scanning.EnterAsync();
+        // The caller before this one may have filled the cache.
+        return await CompleteAsync(await SurveyAsync(), CancellationToken.None);
     }
 
     async Task<Survey> SurveyAsync()

@@ -16,18 +16,11 @@ sealed class FolderChanges(FileDomain domain, ulong epoch)
         {
             return await domain.Share.MoveAsync(from, to);
         }
-        await moving.WaitAsync();
-        try
-        {
-            // R57: after a revert, this announcement would overwrite the evidence. The read stops the writes instead.
-            await domain.Announcements.ReadAsync();
-            await WriteAsync(changes.With(SlotChanges.KeyOf(image)));
-            return await domain.Share.MoveAsync(from, to);
-        }
-        finally
-        {
-            moving.Release();
-        }
+        using var turn = await moving.EnterAsync();
+        // R57: after a revert, this announcement would overwrite the evidence. The read stops the writes instead.
+        await domain.Announcements.ReadAsync();
+        await WriteAsync(changes.With(SlotChanges.KeyOf(image)));
+        return await domain.Share.MoveAsync(from, to);
     }
 
     static Guid? ImageOf(string path) =>

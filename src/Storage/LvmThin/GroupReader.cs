@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OvirtSpm.Coordination;
 using OvirtSpm.Linux;
 using OvirtSpm.LvmMetadata;
 using OvirtSpm.LvmMetadata.Store;
@@ -32,27 +33,20 @@ sealed class GroupReader : IDisposable
 
     public async Task<VolumeGroup> ReadAsync()
     {
-        await gate.WaitAsync();
-        try
+        using var turn = await gate.EnterAsync();
+        if (last?.Group is { } known && !await MetadataReader.PollAsync(areas, last))
         {
-            if (last?.Group is { } known && !await MetadataReader.PollAsync(areas, last))
-            {
-                return known;
-            }
-            if (await TryReadAsync() is { } group)
-            {
-                return group;
-            }
-            // The group's devices may have changed, as with pvmove and vgreduce.
-            await FindDevicesAsync();
-            return await TryReadAsync()
-                ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "
-                    + $"Run 'vgck {Shell.Word(Name)}' for lvm2's diagnosis.");
+            return known;
         }
-        finally
+        if (await TryReadAsync() is { } group)
         {
-            gate.Release();
+            return group;
         }
+        // The group's devices may have changed, as with pvmove and vgreduce.
+        await FindDevicesAsync();
+        return await TryReadAsync()
+            ?? throw Refusal.Damaged($"volume group {Name} cannot be read: {last?.Problem ?? "its devices belong to another group"}. "
+                + $"Run 'vgck {Shell.Word(Name)}' for lvm2's diagnosis.");
     }
 
     public void Dispose()

@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Storage.LvmThin;
 
 /// <summary>
@@ -22,16 +24,9 @@ sealed class Lvm
     /// <returns>lvm2's error output; null on success.</returns>
     public async Task<string?> TryAsync(string command, params IEnumerable<string> arguments)
     {
-        await gate.WaitAsync();
-        try
-        {
-            var (code, _, complaint) = await HostTool.CaptureAsync(Package, command, ["-q", "-y", .. arguments]);
-            return code == 0 ? null : complaint.Trim().ReplaceLineEndings(" ");
-        }
-        finally
-        {
-            gate.Release();
-        }
+        using var turn = await gate.EnterAsync();
+        var (code, _, complaint) = await HostTool.CaptureAsync(Package, command, ["-q", "-y", .. arguments]);
+        return code == 0 ? null : complaint.Trim().ReplaceLineEndings(" ");
     }
 
     /// <summary>Returns one field from <c>lvs</c>, <c>vgs</c> or <c>pvs</c>, with one value per reported object.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Storage.LvmThin;
 
@@ -85,19 +86,12 @@ sealed class ThinCreation(ThinStore store)
 
     async Task<(ThinGroup Group, string Name)> NameAsync(VolumeNotes notes, bool isHidden)
     {
-        await naming.WaitAsync();
-        try
-        {
-            // Copy the names before reading the group, so that a draft that is published meanwhile appears in at least one of them.
-            var others = pending.Keys.ToHashSet();
-            var group = await store.ReadGroupAsync();
-            var name = isHidden ? ThinNames.Draft + notes.Uuid.ToString("n") : ThinNames.Of(group.Group.Name, notes, candidate => group.HasName(candidate) || others.Contains(candidate));
-            pending[name] = notes.Uuid;
-            return (group, name);
-        }
-        finally
-        {
-            naming.Release();
-        }
+        using var held = await naming.EnterAsync();
+        // Copy the names before reading the group, so that a draft that is published meanwhile appears in at least one of them.
+        var others = pending.Keys.ToHashSet();
+        var group = await store.ReadGroupAsync();
+        var name = isHidden ? ThinNames.Draft + notes.Uuid.ToString("n") : ThinNames.Of(group.Group.Name, notes, candidate => group.HasName(candidate) || others.Contains(candidate));
+        pending[name] = notes.Uuid;
+        return (group, name);
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Xml;
+using OvirtSpm.Coordination;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Storage.Local.Kernel;
 
@@ -19,24 +20,17 @@ sealed class ThinExtents(ThinStore store, ThinGroup group)
     public async Task<IReadOnlyList<ChangedRun>> CompareAsync(ThinVolume volume, ThinVolume? since, long sizeBytes)
     {
         var chunk = store.Pool.StateOf(group)?.ChunkBytes ?? throw Refusal.Unavailable($"the pool of {store.Place} is not active.");
-        await gate.WaitAsync();
+        using var turn = await gate.EnterAsync();
+        // First release any metadata snapshot that a killed process has left.
+        await HostTool.CaptureAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
+        await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "reserve_metadata_snap");
         try
         {
-            // First release any metadata snapshot that a killed process has left.
-            await HostTool.CaptureAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
-            await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "reserve_metadata_snap");
-            try
-            {
-                return FileExtents.Compare(await ReadAsync(volume, chunk), since is { IsThin: true, Notes.IsLinked: false } ? await ReadAsync(since, chunk) : null, sizeBytes);
-            }
-            finally
-            {
-                await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
-            }
+            return FileExtents.Compare(await ReadAsync(volume, chunk), since is { IsThin: true, Notes.IsLinked: false } ? await ReadAsync(since, chunk) : null, sizeBytes);
         }
         finally
         {
-            gate.Release();
+            await HostTool.RunAsync("dmsetup", "dmsetup", "message", $"{Map}-tpool", "0", "release_metadata_snap");
         }
     }
 

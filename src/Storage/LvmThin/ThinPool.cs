@@ -97,47 +97,40 @@ sealed class ThinPool(Func<Task<ThinGroup>> readGroup, Lvm lvm, DeviceMapper? ke
 
     async Task StepAsync()
     {
-        await gate.WaitAsync();
-        try
+        using var turn = await gate.EnterAsync();
+        var group = await readGroup();
+        if (StateOf(group) is not { } state || Broken(group, state) is not null)
         {
-            var group = await readGroup();
-            if (StateOf(group) is not { } state || Broken(group, state) is not null)
-            {
-                return;
-            }
-            Measure(state);
-            var (pool, extent) = ($"{group.Group.Name}/{group.Pool.Name}", group.Group.ExtentSizeBytes);
-            if (IsLow(state) && group.FreeBytes >= extent && state.MetadataBytes < MaxMetadataBytes)
-            {
-                var more = Math.Clamp(state.MetadataBytes / extent * extent, extent, Math.Max(extent, group.FreeBytes / 2 / extent * extent));
-                await lvm.RunAsync($"cannot extend the metadata of pool {pool}", "lvextend", "--poolmetadatasize", $"+{more}b", pool);
-                group = await readGroup();
-                state = StateOf(group) ?? state;
-            }
-            var (policy, room) = (PolicyOf(group), RoomOf(group, state));
-            if (room >= extent && state.FreeBytes < policy.WatermarkBytes(bytesPerSecond, latency))
-            {
-                var target = policy.Next(state.SizeBytes, state.SizeBytes + room, bytesPerSecond, latency, state.UsedBytes).TargetBytes / extent * extent;
-                if (target > group.Pool.SizeBytes)
-                {
-                    var began = Stopwatch.GetTimestamp();
-                    await lvm.RunAsync($"cannot extend pool {pool}", "lvextend", "-L", $"{target}b", pool);
-                    latency = Stopwatch.GetElapsedTime(began);
-                }
-            }
-            // While the pool can grow, writes wait for space. Once it cannot, they fail immediately, so that the guest gets an error.
+            return;
+        }
+        Measure(state);
+        var (pool, extent) = ($"{group.Group.Name}/{group.Pool.Name}", group.Group.ExtentSizeBytes);
+        if (IsLow(state) && group.FreeBytes >= extent && state.MetadataBytes < MaxMetadataBytes)
+        {
+            var more = Math.Clamp(state.MetadataBytes / extent * extent, extent, Math.Max(extent, group.FreeBytes / 2 / extent * extent));
+            await lvm.RunAsync($"cannot extend the metadata of pool {pool}", "lvextend", "--poolmetadatasize", $"+{more}b", pool);
             group = await readGroup();
-            // Reread the status, because the kernel can report a full pool as error_if_no_space until it has grown.
             state = StateOf(group) ?? state;
-            var canGrow = RoomOf(group, state) >= extent;
-            if (canGrow == state.FailsWhenFull)
+        }
+        var (policy, room) = (PolicyOf(group), RoomOf(group, state));
+        if (room >= extent && state.FreeBytes < policy.WatermarkBytes(bytesPerSecond, latency))
+        {
+            var target = policy.Next(state.SizeBytes, state.SizeBytes + room, bytesPerSecond, latency, state.UsedBytes).TargetBytes / extent * extent;
+            if (target > group.Pool.SizeBytes)
             {
-                await lvm.RunAsync($"pool {pool} was not changed", "lvchange", "--errorwhenfull", canGrow ? "n" : "y", pool);
+                var began = Stopwatch.GetTimestamp();
+                await lvm.RunAsync($"cannot extend pool {pool}", "lvextend", "-L", $"{target}b", pool);
+                latency = Stopwatch.GetElapsedTime(began);
             }
         }
-        finally
+        // While the pool can grow, writes wait for space. Once it cannot, they fail immediately, so that the guest gets an error.
+        group = await readGroup();
+        // Reread the status, because the kernel can report a full pool as error_if_no_space until it has grown.
+        state = StateOf(group) ?? state;
+        var canGrow = RoomOf(group, state) >= extent;
+        if (canGrow == state.FailsWhenFull)
         {
-            gate.Release();
+            await lvm.RunAsync($"pool {pool} was not changed", "lvchange", "--errorwhenfull", canGrow ? "n" : "y", pool);
         }
     }
 

@@ -49,18 +49,11 @@ sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
             return;
         }
         // A guest's host and its manager often report the same change at once.
-        await recording.WaitAsync();
-        try
+        using var turn = await recording.EnterAsync();
+        using var locked = work.Locks.Take([volume.Uuid]);
+        if (await FlatSizesAsync(await FollowAsync(work.Find(volume.Name))) is { } sizes)
         {
-            using var locked = work.Locks.Take([volume.Uuid]);
-            if (await FlatSizesAsync(await FollowAsync(work.Find(volume.Name))) is { } sizes)
-            {
-                await work.WriteSlotAsync(volume, slot => slot.WithSizes(sizes));
-            }
-        }
-        finally
-        {
-            recording.Release();
+            await work.WriteSlotAsync(volume, slot => slot.WithSizes(sizes));
         }
     }
 

@@ -29,12 +29,8 @@ sealed class VolumeLocks
     public IDisposable Share(IEnumerable<Guid> volumes) => Take(volumes, exclusive: false);
 
     /// <summary>Waits until no other request is copying this template into the domain, because its result then serves both.</summary>
-    public async Task<IDisposable> AwaitCopyTurnAsync(Guid template, CancellationToken stop)
-    {
-        var turn = turns.GetOrAdd(template, _ => new SemaphoreSlim(1));
-        await turn.WaitAsync(stop);
-        return new Turn(turn);
-    }
+    public async Task<IDisposable> AwaitCopyTurnAsync(Guid template, CancellationToken stop) =>
+        await turns.GetOrAdd(template, _ => new SemaphoreSlim(1)).EnterAsync(stop);
 
     Taken Take(IEnumerable<Guid> volumes, bool exclusive)
     {
@@ -55,11 +51,6 @@ sealed class VolumeLocks
             }
         }
         return mine;
-    }
-
-    sealed class Turn(SemaphoreSlim turn) : IDisposable
-    {
-        public void Dispose() => turn.Release();
     }
 
     sealed class Taken(VolumeLocks owner) : IDisposable

@@ -14,26 +14,19 @@ sealed class DecisionStore(IControlArea controlArea)
     /// <param name="mayBeLost">No volume has a mark of this host, so a damaged record can safely be replaced.</param>
     public async Task ChangeAsync(int host, ulong generation, Func<IEnumerable<ulong>, IEnumerable<ulong>> change, bool mayBeLost = false)
     {
-        await writing.WaitAsync();
-        try
+        using var turn = await writing.EnterAsync();
+        var copies = await ReadAsync(host, mayBeLost);
+        var next = new DecisionRecord(
+            controlArea.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
+        if (next.Operations.Count > DecisionRecord.MostOperations)
         {
-            var copies = await ReadAsync(host, mayBeLost);
-            var next = new DecisionRecord(
-                controlArea.Superblock.Pool, host, generation, copies.NextSequence, [.. change(copies.Newest?.Operations ?? [])]);
-            if (next.Operations.Count > DecisionRecord.MostOperations)
-            {
-                throw Refusal.Unavailable(
-                    $"{DecisionRecord.MostOperations} operations of this host are waiting for the SPM. Try again when they have finished.");
-            }
-            var sector = new byte[controlArea.Layout.SectorSize];
-            next.Format(sector);
-            await controlArea.Spm.WriteAsync(controlArea.Layout.DecisionOffsetBytes(host, copies.NextCopy), sector);
-            await controlArea.Spm.WriteAsync(controlArea.Layout.DecisionOffsetBytes(host, 1 - copies.NextCopy), sector);
+            throw Refusal.Unavailable(
+                $"{DecisionRecord.MostOperations} operations of this host are waiting for the SPM. Try again when they have finished.");
         }
-        finally
-        {
-            writing.Release();
-        }
+        var sector = new byte[controlArea.Layout.SectorSize];
+        next.Format(sector);
+        await controlArea.Spm.WriteAsync(controlArea.Layout.DecisionOffsetBytes(host, copies.NextCopy), sector);
+        await controlArea.Spm.WriteAsync(controlArea.Layout.DecisionOffsetBytes(host, 1 - copies.NextCopy), sector);
     }
 
     async Task<RecordCopies<DecisionRecord>> ReadAsync(int host, bool mayBeLost = false)

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Workflows.Backups;
 
@@ -16,22 +17,15 @@ sealed class HashedFile(IImageFile file, string sha256, Refusal mismatch) : IIma
 
     public async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
     {
-        await gate.WaitAsync();
-        try
+        using var turn = await gate.EnterAsync();
+        while (hashedBytes < offsetBytes)
         {
-            while (hashedBytes < offsetBytes)
-            {
-                var part = skipped.AsMemory(0, (int)Math.Min(skipped.Length, offsetBytes - hashedBytes));
-                await file.ReadAsync(hashedBytes, part);
-                Append(part.Span);
-            }
-            await file.ReadAsync(offsetBytes, buffer);
-            Append(buffer.Span[(int)Math.Min(buffer.Length, hashedBytes - offsetBytes)..]);
+            var part = skipped.AsMemory(0, (int)Math.Min(skipped.Length, offsetBytes - hashedBytes));
+            await file.ReadAsync(hashedBytes, part);
+            Append(part.Span);
         }
-        finally
-        {
-            gate.Release();
-        }
+        await file.ReadAsync(offsetBytes, buffer);
+        Append(buffer.Span[(int)Math.Min(buffer.Length, hashedBytes - offsetBytes)..]);
     }
 
     public async Task VerifyAsync()

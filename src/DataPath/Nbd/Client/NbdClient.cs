@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using OvirtSpm.Coordination;
 
 namespace OvirtSpm.DataPath.Nbd.Client;
 
@@ -133,7 +134,7 @@ sealed class NbdClient : IAsyncDisposable
         {
             var disconnect = new byte[RequestBytes];
             Format(disconnect, Disconnect, 0, 0, 0);
-            await sending.WaitAsync();
+            using var turn = await sending.EnterAsync();
             try
             {
                 await stream.WriteAsync(disconnect);
@@ -141,10 +142,6 @@ sealed class NbdClient : IAsyncDisposable
             catch (IOException)
             {
                 // The server has already disconnected.
-            }
-            finally
-            {
-                sending.Release();
             }
         }
         await closing.CancelAsync();
@@ -160,8 +157,7 @@ sealed class NbdClient : IAsyncDisposable
     async Task<uint> AskAsync(ushort type, long offset, int length, ReadOnlyMemory<byte> data, NbdPending request, CancellationToken stop)
     {
         var header = new byte[RequestBytes];
-        await sending.WaitAsync(stop);
-        try
+        using (await sending.EnterAsync(stop))
         {
             var cookie = ++lastCookie;
             Format(header, type, cookie, offset, length);
@@ -176,10 +172,6 @@ sealed class NbdClient : IAsyncDisposable
             {
                 await stream.WriteAsync(data, closing.Token);
             }
-        }
-        finally
-        {
-            sending.Release();
         }
         return await request.Answer.Task.WaitAsync(stop);
     }

@@ -12,33 +12,26 @@ sealed class AccessModes(
     /// <param name="alone">When making the volume writable, refuse even if other hosts only read it.</param>
     public async Task SetAccessAsync(Guid volume, bool readOnly, bool alone)
     {
-        await active.Changing.WaitAsync();
-        try
+        using var turn = await active.Changing.EnterAsync();
+        if (active.IsClosed || active.Find(volume) is not { Export.IsClosed: false } there)
         {
-            if (active.IsClosed || active.Find(volume) is not { Export.IsClosed: false } there)
-            {
-                throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
-            }
-            if (readOnly)
-            {
-                await there.Export.SetAccessAsync(readOnly, there.Export.SizeBytes);
-                await maps.SetAsync(there.Slot, ActivationMode.ReadOnly, membership.Generation);
-            }
-            else
-            {
-                var view = there.ReadOnly ? await UpgradeAsync(there, alone) : await LunReader.ViewAsync(domain, $"{volume}");
-                await relocation.FollowAsync(there, view.Group);
-                var (found, extent) = (view.Find($"{volume}"), view.Group.ExtentSizeBytes);
-                var size = Math.Min(VolumeExporter.SizeOf(found, view.Group), there.Export.AddressableBytes);
-                await there.Export.SetAccessAsync(readOnly, Math.Max(size, DomainView.MaximumBytes(found, extent)));
-                there = there with { NominalBytes = DomainView.NominalBytes(found, extent) };
-            }
-            active.Put(there with { ReadOnly = readOnly });
+            throw Refusal.Conflict($"volume {volume} is no longer active on this host.");
         }
-        finally
+        if (readOnly)
         {
-            active.Changing.Release();
+            await there.Export.SetAccessAsync(readOnly, there.Export.SizeBytes);
+            await maps.SetAsync(there.Slot, ActivationMode.ReadOnly, membership.Generation);
         }
+        else
+        {
+            var view = there.ReadOnly ? await UpgradeAsync(there, alone) : await LunReader.ViewAsync(domain, $"{volume}");
+            await relocation.FollowAsync(there, view.Group);
+            var (found, extent) = (view.Find($"{volume}"), view.Group.ExtentSizeBytes);
+            var size = Math.Min(VolumeExporter.SizeOf(found, view.Group), there.Export.AddressableBytes);
+            await there.Export.SetAccessAsync(readOnly, Math.Max(size, DomainView.MaximumBytes(found, extent)));
+            there = there with { NominalBytes = DomainView.NominalBytes(found, extent) };
+        }
+        active.Put(there with { ReadOnly = readOnly });
     }
 
     /// <inheritdoc cref="ILiveVolume.StandByAsync"/>

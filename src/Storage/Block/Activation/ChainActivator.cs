@@ -31,65 +31,58 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     public async Task<ActivateVolumeReply> ActivateAsync(
         string reference, bool readOnly, bool exclusive = false, bool incoming = false, DataRoute route = DataRoute.Default)
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        var view = await LunReader.SettledViewAsync(domain, clock, reference);
+        var chain = Chain(view, reference);
+        foreach (var layer in chain)
         {
-            var view = await LunReader.SettledViewAsync(domain, clock, reference);
-            var chain = Chain(view, reference);
-            foreach (var layer in chain)
+            domain.Devices.RequirePaths(view.Group, layer.Name, $"volume {layer.Name} cannot be used");
+            if (await view.HeaderFaultAsync(layer) is { } fault)
             {
-                domain.Devices.RequirePaths(view.Group, layer.Name, $"volume {layer.Name} cannot be used");
-                if (await view.HeaderFaultAsync(layer) is { } fault)
-                {
-                    throw Refusal.Conflict($"volume {layer.Name} cannot be used: {fault}.");
-                }
-            }
-            RefuseFormerUsers(chain, isWritable: !readOnly || incoming);
-            orphans.Remove(chain[0].Uuid);
-            await AdoptOrphansAsync(chain);
-            var added = new List<Guid>();
-            try
-            {
-                foreach (var layer in chain.Skip(1).Reverse())
-                {
-                    if (activator.Find(layer.Uuid) is null)
-                    {
-                        added.Add(layer.Uuid);
-                        below.Add(layer.Uuid);
-                        activator.Exporter.SetExplicit(layer.Uuid, false);
-                    }
-                    await activator.ActivateAsync(layer.Name, readOnly: true, route: route, before: view);
-                }
-                var isNew = activator.Find(chain[0].Uuid) is null;
-                var active = await activator.ActivateAsync(
-                    chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route, incoming, view);
-                if (isNew)
-                {
-                    added.Insert(0, active.Volume);
-                }
-                // Reread the chain: it may have been merged, or marked (G1), before the map entries were written.
-                var settled = await LunReader.SettledViewAsync(domain, clock, chain[0].Name);
-                if (!Chain(settled, chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
-                {
-                    throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed while it was being activated; try again.");
-                }
-                if (incoming)
-                {
-                    await activator.Modes.StandByAsync(active.Volume, holdsReads: false);
-                }
-                below.Remove(active.Volume);
-                activator.Exporter.SetExplicit(active.Volume, readOnly && !incoming);
-                return Describe(active, chain, incoming);
-            }
-            catch
-            {
-                await ReleaseAsync(added);
-                throw;
+                throw Refusal.Conflict($"volume {layer.Name} cannot be used: {fault}.");
             }
         }
-        finally
+        RefuseFormerUsers(chain, isWritable: !readOnly || incoming);
+        orphans.Remove(chain[0].Uuid);
+        await AdoptOrphansAsync(chain);
+        var added = new List<Guid>();
+        try
         {
-            changing.Release();
+            foreach (var layer in chain.Skip(1).Reverse())
+            {
+                if (activator.Find(layer.Uuid) is null)
+                {
+                    added.Add(layer.Uuid);
+                    below.Add(layer.Uuid);
+                    activator.Exporter.SetExplicit(layer.Uuid, false);
+                }
+                await activator.ActivateAsync(layer.Name, readOnly: true, route: route, before: view);
+            }
+            var isNew = activator.Find(chain[0].Uuid) is null;
+            var active = await activator.ActivateAsync(
+                chain[0].Name, readOnly, exclusive, incoming && route == DataRoute.Default ? DataRoute.Socket : route, incoming, view);
+            if (isNew)
+            {
+                added.Insert(0, active.Volume);
+            }
+            // Reread the chain: it may have been merged, or marked (G1), before the map entries were written.
+            var settled = await LunReader.SettledViewAsync(domain, clock, chain[0].Name);
+            if (!Chain(settled, chain[0].Name).Select(v => v.Uuid).SequenceEqual(chain.Select(v => v.Uuid)))
+            {
+                throw Refusal.Conflict($"the chain of volume {chain[0].Name} changed while it was being activated; try again.");
+            }
+            if (incoming)
+            {
+                await activator.Modes.StandByAsync(active.Volume, holdsReads: false);
+            }
+            below.Remove(active.Volume);
+            activator.Exporter.SetExplicit(active.Volume, readOnly && !incoming);
+            return Describe(active, chain, incoming);
+        }
+        catch
+        {
+            await ReleaseAsync(added);
+            throw;
         }
     }
 
@@ -113,85 +106,64 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     /// <param name="force">Deactivate even if a guest or program has the volume open. Its I/O then fails.</param>
     public async Task DeactivateAsync(Guid volume, int? slot, bool force = false)
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        var view = await LunReader.AroundAsync(domain, [volume, .. ActiveOrPostponed()]);
+        var chains = ActiveChains(view);
+        if (chains.FirstOrDefault(chain => chain[0].Uuid != volume && chain.Any(layer => layer.Uuid == volume)) is { } user)
         {
-            var view = await LunReader.AroundAsync(domain, [volume, .. ActiveOrPostponed()]);
-            var chains = ActiveChains(view);
-            if (chains.FirstOrDefault(chain => chain[0].Uuid != volume && chain.Any(layer => layer.Uuid == volume)) is { } user)
+            if (activator.Find(volume) is { ReadOnly: true } parent && !below.Contains(volume))
             {
-                if (activator.Find(volume) is { ReadOnly: true } parent && !below.Contains(volume))
-                {
-                    await KeepAsParentAsync(parent, chains, user[0]);
-                    return;
-                }
-                throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
+                await KeepAsParentAsync(parent, chains, user[0]);
+                return;
             }
-            if (!force && activator.Find(volume) is { Export.IsClosed: false } there
-                && await there.Served.UsersAsync(CloseTimeout) is { Count: > 0 } programs)
-            {
-                throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, programs));
-            }
-            var top = activator.Find(volume);
-            if (top is { ReadOnly: true, Export.IsYielded: false })
-            {
-                // R10: an incoming disk and a snapshot announce writes, so a QEMU that loses one may have opened it for writing.
-                top.Served.DenyWriting(writersOnly: view.Find(volume)?.Slot?.Role != VolumeRole.Internal);
-            }
-            await activator.DeactivateAsync(volume, slot, force);
-            activator.Exporter.SetExplicit(volume, false);
-            orphans.Remove(volume);
-            if (view.Find(volume) is { } disk && ImageChain.Of(disk, view.Find) is ImageChain.Whole { Volumes: var own })
-            {
-                await AdoptOrphansAsync(own);
-                // If the disk was not active, release only idle layers: after a merge, a guest may be running on its parent.
-                var open = chains.Exists(chain => chain[0].Uuid == volume) ? [] : await InUseAsync(own);
-                var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
-                var parents = own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open).ToList();
-                // The users of a mapped device are not known.
-                if (top is { Export.OutlivesNode: false })
-                {
-                    DenyStrangers(top, own.Skip(1), parents);
-                }
-                await ReleaseAsync(parents, force);
-            }
+            throw Refusal.Conflict($"volume {volume} is a parent of {user[0].Name}, which is active here; deactivate that one first.");
         }
-        finally
+        if (!force && activator.Find(volume) is { Export.IsClosed: false } there
+            && await there.Served.UsersAsync(CloseTimeout) is { Count: > 0 } programs)
         {
-            changing.Release();
+            throw Refusal.Conflict(InUseMessage(volume, view.Find(volume)?.Alias, programs));
+        }
+        var top = activator.Find(volume);
+        if (top is { ReadOnly: true, Export.IsYielded: false })
+        {
+            // R10: an incoming disk and a snapshot announce writes, so a QEMU that loses one may have opened it for writing.
+            top.Served.DenyWriting(writersOnly: view.Find(volume)?.Slot?.Role != VolumeRole.Internal);
+        }
+        await activator.DeactivateAsync(volume, slot, force);
+        activator.Exporter.SetExplicit(volume, false);
+        orphans.Remove(volume);
+        if (view.Find(volume) is { } disk && ImageChain.Of(disk, view.Find) is ImageChain.Whole { Volumes: var own })
+        {
+            await AdoptOrphansAsync(own);
+            // If the disk was not active, release only idle layers: after a merge, a guest may be running on its parent.
+            var open = chains.Exists(chain => chain[0].Uuid == volume) ? [] : await InUseAsync(own);
+            var needed = chains.Where(chain => chain[0].Uuid != volume && !below.Contains(chain[0].Uuid)).SelectMany(chain => chain.Select(layer => layer.Uuid)).ToHashSet();
+            var parents = own.Skip(1).Select(layer => layer.Uuid).Where(below.Contains).Except(needed).Except(open).ToList();
+            // The users of a mapped device are not known.
+            if (top is { Export.OutlivesNode: false })
+            {
+                DenyStrangers(top, own.Skip(1), parents);
+            }
+            await ReleaseAsync(parents, force);
         }
     }
 
     /// <summary>The volumes that were activated explicitly, rather than only as backing volumes.</summary>
     public async Task<IReadOnlyList<Guid>> DisksAsync()
     {
-        await changing.WaitAsync();
-        try
-        {
-            return [.. activator.Active.Select(active => active.Volume).Except(below)];
-        }
-        finally
-        {
-            changing.Release();
-        }
+        using var turn = await changing.EnterAsync();
+        return [.. activator.Active.Select(active => active.Volume).Except(below)];
     }
 
     /// <summary>Changes a volume's role and access mode while its guest is running.</summary>
     public async Task SetAccessAsync(Guid volume, LayerUse use)
     {
-        await changing.WaitAsync();
-        try
-        {
-            await (use == LayerUse.Yielded ? activator.Modes.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
-            await activator.Modes.SetAccessAsync(
-                volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
-            _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
-            activator.Exporter.SetExplicit(volume, false);
-        }
-        finally
-        {
-            changing.Release();
-        }
+        using var turn = await changing.EnterAsync();
+        await (use == LayerUse.Yielded ? activator.Modes.StandByAsync(volume, holdsReads: true) : Task.CompletedTask);
+        await activator.Modes.SetAccessAsync(
+            volume, readOnly: use is LayerUse.Below or LayerUse.Yielded, alone: use == LayerUse.Target);
+        _ = use is LayerUse.Top or LayerUse.Yielded ? below.Remove(volume) : below.Add(volume);
+        activator.Exporter.SetExplicit(volume, false);
     }
 
     /// <summary>Deactivates one volume that a running guest has closed. Its backing volumes stay active.</summary>
@@ -200,21 +172,14 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
     /// </param>
     public async Task CloseAsync(Guid volume, Guid? formerChild)
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        if (formerChild is null || below.Contains(volume) && !ActiveChains(await LunReader.ViewAsync(domain)).Exists(chain => chain[0].Parent == volume && chain[0].Uuid != formerChild))
         {
-            if (formerChild is null || below.Contains(volume) && !ActiveChains(await LunReader.ViewAsync(domain)).Exists(chain => chain[0].Parent == volume && chain[0].Uuid != formerChild))
-            {
-                await ReleaseAsync([volume]);
-            }
-            else if (activator.Find(formerChild.Value) is { } child)
-            {
-                activator.Find(volume)?.Served.ForgetAbsentUsersOf(child.Served);
-            }
+            await ReleaseAsync([volume]);
         }
-        finally
+        else if (activator.Find(formerChild.Value) is { } child)
         {
-            changing.Release();
+            activator.Find(volume)?.Served.ForgetAbsentUsersOf(child.Served);
         }
     }
 
@@ -292,23 +257,16 @@ sealed class ChainActivator(PoolDomain domain, VolumeActivator activator, TimePr
         {
             return;
         }
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        var view = await LunReader.ViewAsync(domain);
+        foreach (var layer in ActiveChains(view).SelectMany(chain => chain.Skip(1)))
         {
-            var view = await LunReader.ViewAsync(domain);
-            foreach (var layer in ActiveChains(view).SelectMany(chain => chain.Skip(1)))
-            {
-                below.Add(layer.Uuid);
-            }
-            orphans.UnionWith(activator.Active.Where(active => active.ReadOnly).Select(active => active.Volume)
-                .Intersect(view.Volumes.Select(volume => volume.Parent)).Except(below));
-            below.RemoveWhere(activator.Exporter.IsExplicit);
-            orphans.RemoveWhere(activator.Exporter.IsExplicit);
+            below.Add(layer.Uuid);
         }
-        finally
-        {
-            changing.Release();
-        }
+        orphans.UnionWith(activator.Active.Where(active => active.ReadOnly).Select(active => active.Volume)
+            .Intersect(view.Volumes.Select(volume => volume.Parent)).Except(below));
+        below.RemoveWhere(activator.Exporter.IsExplicit);
+        orphans.RemoveWhere(activator.Exporter.IsExplicit);
     }
 
     /// <summary>

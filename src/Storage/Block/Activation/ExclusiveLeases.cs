@@ -44,19 +44,12 @@ sealed class ExclusiveLeases(
             }
         });
         await there.Served.DisposeAsync();
-        await active.Changing.WaitAsync();
-        try
+        using var turn = await active.Changing.EnterAsync();
+        if (!active.IsClosed && ReferenceEquals(active.Find(there.Volume), there))
         {
-            if (!active.IsClosed && ReferenceEquals(active.Find(there.Volume), there))
-            {
-                await deactivator.TryForgetAsync(there);
-                // An entry that could not be cleared is cleared when the node rejoins, or by another deactivation.
-                deactivator.Remove(there);
-            }
-        }
-        finally
-        {
-            active.Changing.Release();
+            await deactivator.TryForgetAsync(there);
+            // An entry that could not be cleared is cleared when the node rejoins, or by another deactivation.
+            deactivator.Remove(there);
         }
     }
 }

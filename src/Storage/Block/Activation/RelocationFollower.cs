@@ -6,7 +6,7 @@ sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVo
     /// <returns>Why this host may still use former extents of a volume; null when it does not.</returns>
     public async Task<string?> FollowAsync()
     {
-        await active.Changing.WaitAsync();
+        using var turn = await active.Changing.EnterAsync();
         try
         {
             var view = await LunReader.SettledViewAsync(domain, clock);
@@ -23,10 +23,6 @@ sealed class RelocationFollower(PoolDomain domain, ActivationMaps maps, ActiveVo
         catch (Refusal refused)
         {
             return refused.Message;
-        }
-        finally
-        {
-            active.Changing.Release();
         }
     }
 

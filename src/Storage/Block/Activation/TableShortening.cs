@@ -9,7 +9,7 @@ sealed class TableShortening(PoolDomain domain, ActiveVolumes active)
     public async Task<bool> ShortenAsync(VolumeLimit limit)
     {
         domain.Devices.RequirePaths(domain.Latest, $"{limit.Volume}", $"volume {limit.Volume} cannot be measured");
-        await active.Changing.WaitAsync();
+        using var turn = await active.Changing.EnterAsync();
         try
         {
             if (active.Find(limit.Volume) is not { ReadOnly: true, Export.IsClosed: false } there)
@@ -31,10 +31,6 @@ sealed class TableShortening(PoolDomain domain, ActiveVolumes active)
         catch (Exception unusable) when (unusable is Qcow2Refused or ArgumentException)
         {
             return false;
-        }
-        finally
-        {
-            active.Changing.Release();
         }
     }
 }

@@ -64,39 +64,32 @@ sealed class VolumeActivator
             throw Refusal.Invalid("a volume can be exclusive only when it is activated for writing. Leave out --exclusive or --read-only.");
         }
         Exporter.RefuseMappedExclusive(exclusive);
-        await active.Changing.WaitAsync();
-        try
+        using var turn = await active.Changing.EnterAsync();
+        if (active.IsClosed)
         {
-            if (active.IsClosed)
-            {
-                throw Refusal.Unavailable("this node is stopping and cannot activate volumes. Try again after it has restarted.");
-            }
-            if (!membership.IsValid)
-            {
-                // R12: without a host id, no volume is activated. Active volumes keep working.
-                throw Refusal.Unavailable(
-                    "this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
-            }
-            before ??= await LunReader.ViewAsync(domain, reference);
-            var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.Volumes);
-            domain.Devices.Require(before.Group, volume.Name);
-            if (active.Find(volume.Uuid) is { } there)
-            {
-                if (there.Export.IsClosed)
-                {
-                    throw Refusal.Conflict($"volume {volume.Name} is being deactivated here; try again when that is done.");
-                }
-                var mode = there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing";
-                return there.ReadOnly == readOnly && there.IsExclusive == exclusive
-                    ? there
-                    : throw Refusal.Conflict($"volume {volume.Name} is active here {mode}; deactivate it first.");
-            }
-            return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, route, incoming);
+            throw Refusal.Unavailable("this node is stopping and cannot activate volumes. Try again after it has restarted.");
         }
-        finally
+        if (!membership.IsValid)
         {
-            active.Changing.Release();
+            // R12: without a host id, no volume is activated. Active volumes keep working.
+            throw Refusal.Unavailable(
+                "this node does not currently hold its host id, so it cannot activate volumes. See 'spm status'.");
         }
+        before ??= await LunReader.ViewAsync(domain, reference);
+        var volume = GuestDisk.Usable(before.Find(reference), readOnly, before.Volumes);
+        domain.Devices.Require(before.Group, volume.Name);
+        if (active.Find(volume.Uuid) is { } there)
+        {
+            if (there.Export.IsClosed)
+            {
+                throw Refusal.Conflict($"volume {volume.Name} is being deactivated here; try again when that is done.");
+            }
+            var mode = there.ReadOnly ? "read-only" : there.IsExclusive ? "exclusively" : "for writing";
+            return there.ReadOnly == readOnly && there.IsExclusive == exclusive
+                ? there
+                : throw Refusal.Conflict($"volume {volume.Name} is active here {mode}; deactivate it first.");
+        }
+        return await ActivateAsync(volume, volume.Tags.Slot!.Value, readOnly, exclusive, route, incoming);
     }
 
     /// <summary>

@@ -55,33 +55,26 @@ sealed class VolumeDeactivator(
     /// <returns>A refusal if the volume is mapped and open; null once it is deactivated.</returns>
     async Task<Refusal?> TryDeactivateAsync(Guid volume, int? slot, bool force)
     {
-        await active.Changing.WaitAsync();
-        try
+        using var turn = await active.Changing.EnterAsync();
+        if (active.Find(volume) is not { } there)
         {
-            if (active.Find(volume) is not { } there)
-            {
-                return await ClearLeftoverAsync(slot);
-            }
-            if (there.Export.OutlivesNode)
-            {
-                return await UnmapAsync(there, force);
-            }
-            // Close the socket first: held writes then get no reply, and a connected guest resends them instead of seeing an error.
-            await CloseSocketAsync(there, force);
-            if (await there.Export.DeactivateAsync(DrainTimeout) is DeactivateOutcome.StillWriting still)
-            {
-                // R8, R11: the entry stays for as long as a write may land.
-                throw Refusal.Unavailable(
-                    $"volume {volume}: {still.Writes} writes are still in flight on the device. It stays marked active on the LUN; "
-                        + "deactivate it again when the storage responds.");
-            }
-            await ForgetAsync(there);
-            return null;
+            return await ClearLeftoverAsync(slot);
         }
-        finally
+        if (there.Export.OutlivesNode)
         {
-            active.Changing.Release();
+            return await UnmapAsync(there, force);
         }
+        // Close the socket first: held writes then get no reply, and a connected guest resends them instead of seeing an error.
+        await CloseSocketAsync(there, force);
+        if (await there.Export.DeactivateAsync(DrainTimeout) is DeactivateOutcome.StillWriting still)
+        {
+            // R8, R11: the entry stays for as long as a write may land.
+            throw Refusal.Unavailable(
+                $"volume {volume}: {still.Writes} writes are still in flight on the device. It stays marked active on the LUN; "
+                    + "deactivate it again when the storage responds.");
+        }
+        await ForgetAsync(there);
+        return null;
     }
 
     async Task CloseSocketAsync(ActiveVolume there, bool force)

@@ -38,15 +38,8 @@ sealed class VolumeRestorer(
     public async Task RestoreAsync()
     {
         // A concurrent deactivation could clear an entry after it was read here, and its volume would be served without one.
-        await active.Changing.WaitAsync();
-        try
-        {
-            restored = await RestoreInsideAsync() && waiting.Count == 0;
-        }
-        finally
-        {
-            active.Changing.Release();
-        }
+        using var turn = await active.Changing.EnterAsync();
+        restored = await RestoreInsideAsync() && waiting.Count == 0;
     }
 
     /// <summary>Restores again if the last attempt was incomplete, or if a missing device has appeared.</summary>

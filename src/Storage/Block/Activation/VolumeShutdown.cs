@@ -10,27 +10,20 @@ sealed class VolumeShutdown(
     /// <summary>Closes the sockets when the node stops, so that guests wait to reconnect. The entries on the LUN stay (R11).</summary>
     public async Task CloseAsync()
     {
-        await active.Changing.WaitAsync();
-        try
+        using var turn = await active.Changing.EnterAsync();
+        // R8: a volume activated later would be written while the release of the host id waits for all writes to complete.
+        active.Close();
+        // Mapped volumes keep working without this process, and the next one restores them. Only their held writes are released.
+        await Task.WhenAll(active.All.Where(there => there.Export.OutlivesNode).Select(there => there.Served.DisposeAsync().AsTask()));
+        foreach (var there in active.All.Where(there => !there.Export.OutlivesNode))
         {
-            // R8: a volume activated later would be written while the release of the host id waits for all writes to complete.
-            active.Close();
-            // Mapped volumes keep working without this process, and the next one restores them. Only their held writes are released.
-            await Task.WhenAll(active.All.Where(there => there.Export.OutlivesNode).Select(there => there.Served.DisposeAsync().AsTask()));
-            foreach (var there in active.All.Where(there => !there.Export.OutlivesNode))
+            // Close the socket first, so that the guest resends held and in-flight requests after reconnecting.
+            await there.Served.DisposeAsync();
+            if (await there.Export.DeactivateAsync(VolumeDeactivator.DrainTimeout) is DeactivateOutcome.Returned && there.IsExclusive)
             {
-                // Close the socket first, so that the guest resends held and in-flight requests after reconnecting.
-                await there.Served.DisposeAsync();
-                if (await there.Export.DeactivateAsync(VolumeDeactivator.DrainTimeout) is DeactivateOutcome.Returned && there.IsExclusive)
-                {
-                    // An exclusive volume is not restored after a restart: another host may hold its lease by then.
-                    await deactivator.TryForgetAsync(there);
-                }
+                // An exclusive volume is not restored after a restart: another host may hold its lease by then.
+                await deactivator.TryForgetAsync(there);
             }
-        }
-        finally
-        {
-            active.Changing.Release();
         }
     }
 
@@ -38,18 +31,11 @@ sealed class VolumeShutdown(
     /// <remarks>Guests then resend their pending requests, which would otherwise fail when the process closes the device.</remarks>
     public async Task HangUpAsync()
     {
-        await active.Changing.WaitAsync();
-        try
+        using var turn = await active.Changing.EnterAsync();
+        if (!active.IsClosed)
         {
-            if (!active.IsClosed)
-            {
-                active.Close();
-                await Task.WhenAll(active.All.Select(there => there.Served.DisposeAsync().AsTask()));
-            }
-        }
-        finally
-        {
-            active.Changing.Release();
+            active.Close();
+            await Task.WhenAll(active.All.Select(there => there.Served.DisposeAsync().AsTask()));
         }
     }
 
@@ -78,18 +64,11 @@ sealed class VolumeShutdown(
                 + failed.Message);
             return false;
         }
-        await active.Changing.WaitAsync();
-        try
-        {
-            // Volumes activated after the map was read are not in it, so consider only those that were already served.
-            var unmarked = served.Where(there => ReferenceEquals(active.Find(there.Volume)?.Export, there.Export)
-                && !own.IsOwn(there.Slot, membership.Identity.MapOwner));
-            return await DropAsync([.. unmarked], "is no longer marked active here, because this host was confirmed dead");
-        }
-        finally
-        {
-            active.Changing.Release();
-        }
+        using var turn = await active.Changing.EnterAsync();
+        // Volumes activated after the map was read are not in it, so consider only those that were already served.
+        var unmarked = served.Where(there => ReferenceEquals(active.Find(there.Volume)?.Export, there.Export)
+            && !own.IsOwn(there.Slot, membership.Identity.MapOwner));
+        return await DropAsync([.. unmarked], "is no longer marked active here, because this host was confirmed dead");
     }
 
     /// <summary>R40: ends all I/O of this boot's guests, also through the maps that an earlier process has left in the kernel.</summary>
@@ -100,33 +79,19 @@ sealed class VolumeShutdown(
         const string Why = "may have another writer, because this host was fenced";
         // A change that holds the lock may wait for the storage or a guest, so the writes are stopped first.
         var stopping = CutOff([.. active.All], Why);
-        await active.Changing.WaitAsync();
-        try
-        {
-            await stopping;
-            var isDone = await DropAsync([.. active.All], Why);
-            // Without a layout to compare it with, every open map is cut off.
-            exporter.Mapped?.Sweep(domain.Latest, isCovered: lv => active.All.Any(there => $"{there.Volume}" == lv.Name), _ => null);
-            return isDone;
-        }
-        finally
-        {
-            active.Changing.Release();
-        }
+        using var turn = await active.Changing.EnterAsync();
+        await stopping;
+        var isDone = await DropAsync([.. active.All], Why);
+        // Without a layout to compare it with, every open map is cut off.
+        exporter.Mapped?.Sweep(domain.Latest, isCovered: lv => active.All.Any(there => $"{there.Volume}" == lv.Name), _ => null);
+        return isDone;
     }
 
     /// <summary>R57: stops serving every volume, also those that the kernel maps. Nothing is written to the LUN.</summary>
     public async Task DropAllAsync()
     {
-        await active.Changing.WaitAsync();
-        try
-        {
-            await DropAsync([.. active.All], "is on storage that has been reverted");
-        }
-        finally
-        {
-            active.Changing.Release();
-        }
+        using var turn = await active.Changing.EnterAsync();
+        await DropAsync([.. active.All], "is on storage that has been reverted");
     }
 
     /// <summary>Cuts off every export without awaiting any: until then, each could write to reallocated extents.</summary>

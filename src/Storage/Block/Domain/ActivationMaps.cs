@@ -75,25 +75,18 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     /// <param name="already">The slots that the caller already holds.</param>
     public async Task<IReadOnlyList<(int Slot, ActivationMode Mode)>> HoldMarkedAsync(IReadOnlySet<int> already)
     {
-        await writing.WaitAsync();
-        try
+        using var turn = await writing.EnterAsync();
+        var own = await ReadOwnAsync();
+        lock (held)
         {
-            var own = await ReadOwnAsync();
-            lock (held)
-            {
-                var marked = own.Parts.Where(part => part.Sector is { IsIdle: false } sector && sector.Owner == self)
-                    .SelectMany(part => part.Sector!.Active())
-                    // A "working" entry of a previous process was never served to a guest. AdoptAsync clears it (R11).
-                    .Where(entry => entry.Mode is not ActivationMode.Working && (already.Contains(entry.Slot) || held.Add(entry.Slot)))
-                    .ToList();
-                marked.ForEach(entry => inherited[entry.Slot] = entry.Mode);
-                AwaitingDevices = [];
-                return marked;
-            }
-        }
-        finally
-        {
-            writing.Release();
+            var marked = own.Parts.Where(part => part.Sector is { IsIdle: false } sector && sector.Owner == self)
+                .SelectMany(part => part.Sector!.Active())
+                // A "working" entry of a previous process was never served to a guest. AdoptAsync clears it (R11).
+                .Where(entry => entry.Mode is not ActivationMode.Working && (already.Contains(entry.Slot) || held.Add(entry.Slot)))
+                .ToList();
+            marked.ForEach(entry => inherited[entry.Slot] = entry.Mode);
+            AwaitingDevices = [];
+            return marked;
         }
     }
 
@@ -151,7 +144,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     public async Task SetAsync(int slot, ActivationMode mode, ulong generation)
     {
         // One sector holds many entries, so concurrent read-modify-writes would lose an update.
-        await writing.WaitAsync();
+        using var turn = await writing.EnterAsync();
         try
         {
             await SetInsideAsync(slot, mode, generation);
@@ -160,10 +153,6 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
         {
             leftBehind = true;
             throw;
-        }
-        finally
-        {
-            writing.Release();
         }
     }
 
@@ -226,7 +215,7 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
     /// </remarks>
     public async Task<IReadOnlyList<string>> AdoptAsync(ulong generation)
     {
-        await writing.WaitAsync();
+        using var turn = await writing.EnterAsync();
         try
         {
             return await AdoptInsideAsync(generation);
@@ -236,10 +225,6 @@ sealed class ActivationMaps(PoolDomain domain, int hostId, MapOwner self)
             // C8: retry later, because a stale entry blocks the deletion of its volume.
             leftBehind = true;
             throw;
-        }
-        finally
-        {
-            writing.Release();
         }
     }
 

@@ -13,20 +13,13 @@ sealed class SharedMetadataRead(ILun lun, SeenMetadata seen, RevertCheck? revert
     {
         // R56: a read that has already started may have missed a commit that this caller knows of.
         var tooEarly = Interlocked.Read(ref readsStarted);
-        await gate.WaitAsync();
-        try
+        using var turn = await gate.EnterAsync();
+        if (readsStarted == tooEarly)
         {
-            if (readsStarted == tooEarly)
-            {
-                Interlocked.Increment(ref readsStarted);
-                newest = ReadAsync(newest is { IsCompletedSuccessfully: true } ? await newest : null);
-            }
-            return await newest!;
+            Interlocked.Increment(ref readsStarted);
+            newest = ReadAsync(newest is { IsCompletedSuccessfully: true } ? await newest : null);
         }
-        finally
-        {
-            gate.Release();
-        }
+        return await newest!;
     }
 
     /// <remarks>

@@ -21,20 +21,15 @@ sealed class StorageProbe(Guid domain, Membership membership, ActivationMaps map
     {
         // Run one probe per volume at a time, so that hung reads do not pile up. A later caller waits for the earlier probe but runs its
         // own, because that result may be stale (R11, R12).
-        var gate = gates.GetOrAdd(volume.Volume, _ => new SemaphoreSlim(1));
-        await gate.WaitAsync(stop);
-        return await CheckAsync(volume, gate).WaitAsync(stop);
+        var turn = await gates.GetOrAdd(volume.Volume, _ => new SemaphoreSlim(1)).EnterAsync(stop);
+        return await CheckAsync(volume, turn).WaitAsync(stop);
     }
 
-    async Task<StorageHealth> CheckAsync(VolumeKey volume, SemaphoreSlim gate)
+    async Task<StorageHealth> CheckAsync(VolumeKey volume, Turn turn)
     {
-        try
+        using (turn)
         {
             return await CheckAsync(volume);
-        }
-        finally
-        {
-            gate.Release();
         }
     }
 

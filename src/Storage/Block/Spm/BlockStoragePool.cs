@@ -172,15 +172,8 @@ sealed class BlockStoragePool : LeadingPool, IInterimPool
 
     async Task<T> ChangeDevicesAsync<T>(Func<Task<T>> change)
     {
-        await changingDevices.WaitAsync();
-        try
-        {
-            return await change();
-        }
-        finally
-        {
-            changingDevices.Release();
-        }
+        using var turn = await changingDevices.EnterAsync();
+        return await change();
     }
 
     async Task<GuardReply> GuardAsync(bool? wanted) => wanted is { } on

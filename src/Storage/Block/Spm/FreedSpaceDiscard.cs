@@ -25,7 +25,7 @@ sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline,
     async Task DiscardAsync(LogicalVolume before)
     {
         var runs = before.Runs.OrderBy(run => (run.PvIndex, run.Start)).ToList();
-        await gate.WaitAsync();
+        using var turn = await gate.EnterAsync();
         try
         {
             for (TrimRequest? next = new(); next is not null;)
@@ -36,10 +36,6 @@ sealed class FreedSpaceDiscard(SpmTerm term, FreeSpaceTrim trim, bool isOffline,
         catch (Exception failed) when (failed is Refusal or IOException)
         {
             log.Warn($"the space freed by volume {before.Name} was not discarded; run 'spm domain trim' later: {failed.Message}");
-        }
-        finally
-        {
-            gate.Release();
         }
     }
 }

@@ -111,22 +111,15 @@ sealed class VolumeExtension(
     /// <remarks>Raw extends are serialized and never lower the capacity, because the smaller of two concurrent ones may run last.</remarks>
     async Task<ExtendVolumeReply> ExtendRawAsync(Guid uuid, long size, long extent, RequestId? id)
     {
-        await rawGate.WaitAsync();
-        try
+        using var turn = await rawGate.EnterAsync();
+        var volume = term.Volumes.Find($"{uuid}");
+        var (before, after) = (CowSizes.RawBytes(Check(volume, size, extent).CapacityBytes, extent), CowSizes.RawBytes(size, extent));
+        if (after <= before)
         {
-            var volume = term.Volumes.Find($"{uuid}");
-            var (before, after) = (CowSizes.RawBytes(Check(volume, size, extent).CapacityBytes, extent), CowSizes.RawBytes(size, extent));
-            if (after <= before)
-            {
-                return await CommitAsync(volume, after / extent, before, SpaceUse.User, []);
-            }
-            RefuseBeyondChildren(volume, after, extent);
-            return await ExtendHeldAsync(volume, after, extent, id, null);
+            return await CommitAsync(volume, after / extent, before, SpaceUse.User, []);
         }
-        finally
-        {
-            rawGate.Release();
-        }
+        RefuseBeyondChildren(volume, after, extent);
+        return await ExtendHeldAsync(volume, after, extent, id, null);
     }
 
     /// <summary>A child cannot be merged into a parent that is larger than itself.</summary>
@@ -144,15 +137,8 @@ sealed class VolumeExtension(
     /// <summary>Resumes an extend that this or a former SPM left open, from the capacity in the slot.</summary>
     public async Task ResumeRawAsync(VolumeInfo volume, JournalRecord.Begun operation)
     {
-        await rawGate.WaitAsync();
-        try
-        {
-            await ExtendHeldAsync(volume, operation.ToBytes, term.Volumes.Group.ExtentSizeBytes, null, operation);
-        }
-        finally
-        {
-            rawGate.Release();
-        }
+        using var turn = await rawGate.EnterAsync();
+        await ExtendHeldAsync(volume, operation.ToBytes, term.Volumes.Group.ExtentSizeBytes, null, operation);
     }
 
     /// <param name="resumed">Null for a new operation.</param>

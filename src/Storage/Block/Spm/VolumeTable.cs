@@ -117,33 +117,19 @@ sealed class VolumeTable
     /// <summary>Reads one slot again after it was written.</summary>
     public async Task RefreshSlotAsync(int slot)
     {
-        await changing.WaitAsync();
-        try
-        {
-            await ReadSlotAsync(slot);
-        }
-        finally
-        {
-            changing.Release();
-        }
+        using var turn = await changing.EnterAsync();
+        await ReadSlotAsync(slot);
     }
 
     /// <summary>Rereads, changes and writes a slot, so that changes made since the volume was looked up are preserved.</summary>
     public async Task ChangeSlotAsync(int slot, Guid volume, Func<VolumeSlot, VolumeSlot> change)
     {
-        await changing.WaitAsync();
-        try
-        {
-            await ReadSlotAsync(slot);
-            var now = slots[slot].Slot ?? throw Refusal.Conflict(
-                $"slot {slot} of volume {volume} is no longer valid; 'spm domain check --domain PATH' shows why.");
-            await WriteSlotAsync(slot, volume, change(now));
-            await ReadSlotAsync(slot);
-        }
-        finally
-        {
-            changing.Release();
-        }
+        using var turn = await changing.EnterAsync();
+        await ReadSlotAsync(slot);
+        var now = slots[slot].Slot ?? throw Refusal.Conflict(
+            $"slot {slot} of volume {volume} is no longer valid; 'spm domain check --domain PATH' shows why.");
+        await WriteSlotAsync(slot, volume, change(now));
+        await ReadSlotAsync(slot);
     }
 
     /// <summary>R54: announces the change, and then makes it. Changes never overlap, so only the last one can be incomplete.</summary>

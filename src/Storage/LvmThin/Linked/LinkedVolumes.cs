@@ -32,16 +32,9 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         {
             throw Refusal.Unsupported($"{LocalDescription.Called(template.Notes)} is a directory tree, not a disk.");
         }
-        await gate.WaitAsync(stop);
-        try
-        {
-            await using var client = await NbdClient.ConnectAsync(await templates.ServeAsync(template.Notes, stop), template.Name, stop);
-            return template with { Notes = template.Notes with { SizeBytes = client.SizeBytes } };
-        }
-        finally
-        {
-            gate.Release();
-        }
+        using var turn = await gate.EnterAsync(stop);
+        await using var client = await NbdClient.ConnectAsync(await templates.ServeAsync(template.Notes, stop), template.Name, stop);
+        return template with { Notes = template.Notes with { SizeBytes = client.SizeBytes } };
     }
 
     /// <summary>Builds the volume's device stack, reusing any parts that exist.</summary>
@@ -49,7 +42,7 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
     public async Task<string> AttachAsync(ThinGroup group, ThinVolume volume, bool readOnly)
     {
         var what = $"cannot activate volume {LocalDescription.Called(volume.Notes)}";
-        await gate.WaitAsync();
+        using var turn = await gate.EnterAsync();
         try
         {
             var device = await ConnectAsync(group, volume, CancellationToken.None);
@@ -61,28 +54,17 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
             await ReleaseAsync();
             throw failed as Refusal ?? Refusal.Unavailable($"{what}: {failed.Message}");
         }
-        finally
-        {
-            gate.Release();
-        }
     }
 
     public async Task DetachAsync(ThinGroup group, ThinVolume volume)
     {
-        await gate.WaitAsync();
-        try
+        using var turn = await gate.EnterAsync();
+        if (!await TryUnmapAsync(group, volume))
         {
-            if (!await TryUnmapAsync(group, volume))
-            {
-                throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by "
-                    + $"{UserOf(group, volume) ?? "a program"}. Stop that first.");
-            }
-            await ReleaseAsync();
+            throw Refusal.Conflict($"volume {LocalDescription.Called(volume.Notes)} is in use by "
+                + $"{UserOf(group, volume) ?? "a program"}. Stop that first.");
         }
-        finally
-        {
-            gate.Release();
-        }
+        await ReleaseAsync();
     }
 
     /// <returns>What has the volume open, for messages; null if it is unused.</returns>
@@ -163,17 +145,10 @@ sealed class LinkedVolumes(ThinStore store, ITemplateServers templates)
         {
             return;
         }
-        await gate.WaitAsync(CancellationToken.None);
-        try
+        using var turn = await gate.EnterAsync(CancellationToken.None);
+        if (await ReconnectAsync(await store.ReadGroupAsync(), stop) is { } failure)
         {
-            if (await ReconnectAsync(await store.ReadGroupAsync(), stop) is { } failure)
-            {
-                throw Refusal.Unavailable($"guests wait for the cache of their template: {failure}");
-            }
-        }
-        finally
-        {
-            gate.Release();
+            throw Refusal.Unavailable($"guests wait for the cache of their template: {failure}");
         }
     }
 

@@ -61,37 +61,23 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public async Task<GrowOutcome> GrowAsync(SegmentTable next)
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        if (closed)
         {
-            if (closed)
-            {
-                return Refused(GrowRefusal.Deactivated, "it is being deactivated");
-            }
-            if (next.RefusalAfter(table) is var (reason, why))
-            {
-                return Refused(reason, why);
-            }
-            return await Task.Run(() => Load(next));
+            return Refused(GrowRefusal.Deactivated, "it is being deactivated");
         }
-        finally
+        if (next.RefusalAfter(table) is var (reason, why))
         {
-            changing.Release();
+            return Refused(reason, why);
         }
+        return await Task.Run(() => Load(next));
     }
 
     public async Task<bool> RelocateAsync(SegmentTable next)
     {
-        await changing.WaitAsync();
-        try
-        {
-            table = !closed && await Task.Run(() => Relocate(mapper, identity.Uuid, next)) ? next : table;
-            return table == next;
-        }
-        finally
-        {
-            changing.Release();
-        }
+        using var turn = await changing.EnterAsync();
+        table = !closed && await Task.Run(() => Relocate(mapper, identity.Uuid, next)) ? next : table;
+        return table == next;
     }
 
     /// <summary>R43: replaces the table of a read-only map. Returns once all reads through the old table have completed.</summary>
@@ -108,19 +94,12 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
 
     public async Task SetAccessAsync(bool toReadOnly, long toBytes)
     {
-        await changing.WaitAsync();
-        try
+        using var turn = await changing.EnterAsync();
+        if (!closed)
         {
-            if (!closed)
-            {
-                await Task.Run(() => SetAccess(mapper, identity.Uuid, toReadOnly));
-            }
-            (readOnly, maximumBytes) = (toReadOnly, toBytes);
+            await Task.Run(() => SetAccess(mapper, identity.Uuid, toReadOnly));
         }
-        finally
-        {
-            changing.Release();
-        }
+        (readOnly, maximumBytes) = (toReadOnly, toBytes);
     }
 
     public Task<bool> StandByAsync(Func<Task<SegmentTable>> current, bool holdsReads) => Task.FromResult(false);
@@ -141,7 +120,7 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         {
             return new DeactivateOutcome.StillWriting(1, waiting);
         }
-        await changing.WaitAsync();
+        using var turn = await changing.EnterAsync();
         try
         {
             // The kernel removes a map only if it is not open, which implies that all writes through it have completed (R8).
@@ -158,10 +137,6 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
             closed = true;
             throw;
         }
-        finally
-        {
-            changing.Release();
-        }
     }
 
     public async Task<DeactivateOutcome> CutOffAsync(TimeSpan limit)
@@ -170,15 +145,8 @@ sealed class MappedVolume(IDeviceMapper mapper, MapIdentity identity, string pat
         var cut = cutting.Join(() => Task.Run(async () =>
         {
             // Exclude extends: a table loaded between the cut-off's load and resume would become live instead of the error table.
-            await changing.WaitAsync();
-            try
-            {
-                CutOff(mapper, identity.Uuid);
-            }
-            finally
-            {
-                changing.Release();
-            }
+            using var turn = await changing.EnterAsync();
+            CutOff(mapper, identity.Uuid);
         }));
         try
         {

@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination;
+
 namespace OvirtSpm.Storage.Local.Sources.Cache;
 
 /// <summary>The connection to a template's source. It is opened on demand, and reopened after a failure.</summary>
@@ -35,50 +37,36 @@ sealed class PieceSource(Func<CancellationToken, Task<ITemplateSource>> open, Fu
     /// <summary>Closes the connection. A later request reopens it.</summary>
     public async ValueTask DisposeAsync()
     {
-        await openGate.WaitAsync();
-        try
+        using var turn = await openGate.EnterAsync();
+        if (current is { } opened && opened.TryEnter())
         {
-            if (current is { } opened && opened.TryEnter())
-            {
-                await opened.LeaveAsync(isRetired: true);
-            }
-            current = null;
+            await opened.LeaveAsync(isRetired: true);
         }
-        finally
-        {
-            openGate.Release();
-        }
+        current = null;
     }
 
     async Task<Opened> TakeAsync(CancellationToken stop)
     {
-        await openGate.WaitAsync(stop);
+        using var turn = await openGate.EnterAsync(stop);
+        if (current is { } there && there.TryEnter())
+        {
+            return there;
+        }
+        if (refused is var (at, why) && clock.GetElapsedTime(at) < OpenInterval)
+        {
+            throw why;
+        }
         try
         {
-            if (current is { } there && there.TryEnter())
-            {
-                return there;
-            }
-            if (refused is var (at, why) && clock.GetElapsedTime(at) < OpenInterval)
-            {
-                throw why;
-            }
-            try
-            {
-                (current, refused) = (await OpenAsync(stop), null);
-                current.TryEnter();
-                return current;
-            }
-            catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
-            {
-                var refusal = failed as Refusal ?? Refusal.Unavailable(failed.Message);
-                refused = (clock.GetTimestamp(), refusal);
-                throw refusal;
-            }
+            (current, refused) = (await OpenAsync(stop), null);
+            current.TryEnter();
+            return current;
         }
-        finally
+        catch (Exception failed) when (failed is Refusal or IOException or UnauthorizedAccessException)
         {
-            openGate.Release();
+            var refusal = failed as Refusal ?? Refusal.Unavailable(failed.Message);
+            refused = (clock.GetTimestamp(), refusal);
+            throw refusal;
         }
     }
 

@@ -374,15 +374,8 @@ internal sealed partial class TailedVolume : IMappedVolume
 
     private async Task LockedAsync(Action change)
     {
-        await _changing.WaitAsync();
-        try
-        {
-            // Device-mapper calls can block.
-            await Task.Run(change);
-        }
-        finally
-        {
-            _changing.Release();
-        }
+        using var turn = await _changing.EnterAsync();
+        // Device-mapper calls can block.
+        await Task.Run(change);
     }
 }
