@@ -45,7 +45,7 @@ sealed partial class NodeClient
         return SendAsync<TaskReply>(method, path, body, once: true);
     }
 
-    /// <inheritdoc cref="Tasks.AttemptGate.EndAsync" path="/summary"/>
+    /// <inheritdoc cref="Http.AttemptGate.EndAsync" path="/summary"/>
     public Task<IReadOnlyList<TaskReply>> EndAttemptAsync(Guid attempt) =>
         SendAsync<IReadOnlyList<TaskReply>>(HttpMethod.Delete, $"v1/attempts/{attempt}");
 

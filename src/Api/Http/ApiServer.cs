@@ -92,7 +92,7 @@ static class ApiServer
         app.Use((context, next) => ShortPrefixGuard.CheckAsync(node, context, next));
         MapReading(app, node, hasGateway: settings.Gateway is not null);
         HealthRoutes.Map(app, node, settings);
-        var (saved, attempts) = (new SavedMemoryGuard(node, settings.Disks), new Tasks.AttemptGate(node));
+        var (saved, attempts) = (new SavedMemoryGuard(node, settings.Disks), new AttemptGate(node));
         PoolRoutes.Map(app, node, saved, attempts);
         MapLocal(app, node, saved);
         MapHosts(app, node);

@@ -9,7 +9,7 @@ sealed class SavedMemoryGuard(INodeService node, IDiskService? disks)
         switch (request)
         {
             // H33: the revert or deletion of a whole guest has asked all hosts, and has blocked the guest since.
-            case VolumeChange.Revert or DeleteVolumeRequest when Tasks.AttemptGate.AttemptOf(((ITaskRequest)request).Request) is not null:
+            case VolumeChange.Revert or DeleteVolumeRequest when AttemptGate.AttemptOf(((ITaskRequest)request).Request) is not null:
                 break;
             case VolumeChange change when change.IsMerge || change is VolumeChange.Resize or VolumeChange.Revert or VolumeChange.Pull:
                 await CheckAsync(change.Volume);

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using OvirtSpm.Api.Tasks;
 
 namespace OvirtSpm.Api.Http;
 

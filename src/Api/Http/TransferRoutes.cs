@@ -3,7 +3,6 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
-using OvirtSpm.Api.Tasks;
 
 namespace OvirtSpm.Api.Http;
 

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using OvirtSpm.Api.Http;
-using OvirtSpm.Api.Tasks;
 using OvirtSpm.VolumeOps.Images;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Tests.Backups;

@@ -1,7 +1,6 @@
-using OvirtSpm.Api.Http;
 using OvirtSpm.Formats.Journal;
 
-namespace OvirtSpm.Api.Tasks;
+namespace OvirtSpm.Api.Http;
 
 /// <summary>H36: on the SPM, ends the steps of an operation whose claim on a guest is taken over, and refuses its late ones.</summary>
 sealed class AttemptGate(INodeService node)
