@@ -35,6 +35,7 @@ public sealed class ClaimTests
         Array.ForEach(clones, clone => Step(model, new RecordStep.Claim(clone, [])));
 
         Assert.Equal(clones[..2], model.Site.Stored()!.Claims);
+        Assert.Equal([clones[1]], Step(model, new RecordStep.Release(IsSettled: true) { Attempt = first.Attempt }).Claims);
     }
 
     [Fact]

@@ -74,6 +74,21 @@ public sealed class MigrationCrashTests
         Assert.Equal("snapshot", Snapshot().Kind);
     }
 
+    [Fact]
+    public void G4_no_destination_is_prepared_while_a_task_runs()
+    {
+        using var world = GuestWorld.Started(1);
+        Attach(world, world.Source, incoming: false);
+        world.Source.StartQemu("running");
+        world.Await(world.Source.CallAsync(node => node.GuestTasks!.BeginAsync(new GuestWork.Snapshot("nightly", "off") { Guest = "vm" })));
+
+        var refused = Assert.Throws<Refusal>(() => Attach(world, world.Spm, incoming: true));
+
+        Assert.Contains("a task is running", refused.Message);
+        world.Settle();
+        Assert.Equal(2, world.AssertDiskIsIntact().Count);
+    }
+
     static void Attach(GuestWorld world, GuestHost host, bool incoming) => world.Await(host.CallAsync(async _ =>
         await host.Attachments!.AttachAsync(
             new AttachOrder(Guid.Parse(GuestWorld.Disk), GuestHost.Qmp, ReadOnly: false, incoming),

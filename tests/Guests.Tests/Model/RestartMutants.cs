@@ -3,7 +3,7 @@ using OvirtSpm.Simulation.Mutants;
 
 namespace OvirtSpm.Guests.Tests.Model;
 
-/// <summary>Changes of the product that break the rules of restarts. A test whose name begins with the rule must find each.</summary>
+/// <summary>Breaks of the rules of restarts, migrations and claims. A test whose name begins with the rule must find each.</summary>
 static class RestartMutants
 {
     const string Project = "src/Guests";
@@ -58,5 +58,11 @@ static class RestartMutants
             "=> running.Name is [] ? outside.OfRunning(running) : null;"),
         new("host-directory-ignored", "H32: a guest with a directory of its host may run anywhere",
             Project, "Store/AllowedHosts.cs", "(!PortabilityCheck.UsesHost(definition))", "(definition.Name.Length > 0)"),
+        new("task-ignores-migration", "G4: a live task begins although a destination is prepared",
+            Project, "Live/GuestTasks.cs", "RefuseMigrating(asked, note);", ""),
+        new("migration-ignores-task", "G4: a destination is prepared although a live task runs",
+            Project, "Attachments/OutgoingDisks.cs", "if (disks.IsInTask(own))", "if (own.HasEnded)"),
+        new("release-by-anybody", "H35: an operation ends the claims of others",
+            Project, "Records/ClaimRules.cs", "Where(one => one.Attempt == step.Attempt)", "Where(one => true)"),
     ];
 }

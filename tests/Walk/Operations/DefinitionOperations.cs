@@ -131,7 +131,7 @@ static class DefinitionOperations
     }
 
     /// <summary>A host that was down has kept its definition.</summary>
-    static void Undefine(Operator user, string name)
+    public static void Undefine(Operator user, string name)
     {
         foreach (var host in user.Pool.Hosts)
         {
@@ -139,6 +139,6 @@ static class DefinitionOperations
         }
     }
 
-    static List<JsonNode> Definitions(Operator user, string name) => [.. new[] { Pool.Main, Pool.Spare }
+    public static List<JsonNode> Definitions(Operator user, string name) => [.. new[] { Pool.Main, Pool.Spare }
         .SelectMany(domain => user.Pool.Get(domain, "definitions").Items()).Where(guest => guest.Text("name") == name)];
 }

@@ -86,7 +86,7 @@ static class GuestOperations
     static void StartWithTwo(Operator user, Disk disk) =>
         Start(user, [disk, .. user.Pool.Disks.Where(other => other != disk && other.IsStopped && other.Domain == disk.Domain).Take(1)]);
 
-    static void Start(Operator user, List<Disk> disks) => WithGuestLocks(disks, () =>
+    public static void Start(Operator user, List<Disk> disks) => WithGuestLocks(disks, () =>
     {
         var (host, vm, layout) = (user.AnyHost, (Vm)null!, user.Pool.Layout);
         var domainNumber = host.Libvirt is null ? 0 : Vm.NextNumber();

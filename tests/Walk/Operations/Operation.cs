@@ -10,7 +10,8 @@ sealed record Operation(string Name, Func<Disk, bool>? Accepts, Action<Operator,
     [
         .. DiskOperations.All, .. ChainOperations.All, .. GuestOperations.All, .. BackupOperations.All, .. MoveOperations.All,
         .. WholeDiskOperations.All, .. IdentityOperations.All,
-        .. SpaceOperations.All, .. HostOperations.All, .. DefinitionOperations.All, .. Resident.All, .. Failures.All,
+        .. SpaceOperations.All, .. HostOperations.All, .. DefinitionOperations.All, .. RivalOperators.All,
+        .. Resident.All, .. Failures.All,
     ];
 
     public Operation(string name, Action<Operator> run) : this(name, null, (user, _) => run(user)) => Weight = 2;

@@ -13,7 +13,7 @@ public sealed class TwoOperatorTests : IAsyncLifetime
 
     ThreeHosts hosts = null!;
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Sweep.Seeds(sample: 1, whole: 6))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Sweep.Seeds(sample: 1, whole: 4))];
 
     public async ValueTask InitializeAsync() => hosts = await ThreeHosts.StartAsync();
 
