@@ -88,7 +88,7 @@ public sealed class GrownPhysicalVolume
         {
             var text = DiskMemory.Allocate((current.Length + HeaderBytes - 1) / HeaderBytes * HeaderBytes);
             current.CopyTo(text);
-            if (!await IssueAsync(guard, second.OffsetBytes + at, text))
+            if (!await MetadataWriter.TryWriteAsync(guard, pv, second.OffsetBytes + at, text))
             {
                 return false;
             }
@@ -96,7 +96,7 @@ public sealed class GrownPhysicalVolume
         }
         var header = DiskMemory.Allocate(HeaderBytes);
         new MdaHeader(second.OffsetBytes, second.SizeBytes, location, default).Format(header.Span);
-        if (!await IssueAsync(guard, second.OffsetBytes, header))
+        if (!await MetadataWriter.TryWriteAsync(guard, pv, second.OffsetBytes, header))
         {
             return false;
         }
@@ -107,21 +107,11 @@ public sealed class GrownPhysicalVolume
         (label with { DeviceSizeBytes = Extents.DeviceBytes, MetadataAreas = [first, second] }).Format(head.Span[((int)label.Sector * PvLabel.SectorBytes)..]);
         // Write a single sector, so that the label changes atomically.
         var sector = (int)label.Sector * PvLabel.SectorBytes / pv.SectorSize * pv.SectorSize;
-        if (!await IssueAsync(guard, sector, head.Slice(sector, pv.SectorSize)))
+        if (!await MetadataWriter.TryWriteAsync(guard, pv, sector, head.Slice(sector, pv.SectorSize)))
         {
             return false;
         }
         await pv.FlushAsync();
-        return true;
-    }
-
-    private async ValueTask<bool> IssueAsync(IWriteGuard guard, long offset, Memory<byte> bytes)
-    {
-        if (guard.Issue(() => pv.WriteAsync(offset, bytes)) is not { } writing)
-        {
-            return false;
-        }
-        await writing;
         return true;
     }
 }

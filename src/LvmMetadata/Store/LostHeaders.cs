@@ -38,11 +38,10 @@ public static class LostHeaders
         {
             var header = await MetadataWriter.HeaderSectorAsync(copy, at, DiskMemory.Allocate(copy.HeaderWriteBytes));
             // R2: write the headers one at a time, and check the deadline before each.
-            if (guard.Issue(() => copy.Pv.WriteAsync(copy.Area.OffsetBytes, header)) is not { } writing)
+            if (!await MetadataWriter.TryWriteAsync(guard, copy.Pv, copy.Area.OffsetBytes, header))
             {
                 return "the lease's deadline passed";
             }
-            await writing;
             await copy.Pv.FlushAsync();
         }
         return null;

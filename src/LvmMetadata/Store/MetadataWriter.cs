@@ -206,4 +206,15 @@ internal sealed class MetadataWriter
     private static CommitOutcome Fenced(bool issued, string when) => issued
         ? new CommitOutcome.Unknown($"the lease's deadline passed {when}")
         : new CommitOutcome.NotIssued($"the lease's deadline passed {when}");
+
+    /// <returns>False if the guard does not permit the write.</returns>
+    public static async ValueTask<bool> TryWriteAsync(IWriteGuard guard, IPvArea pv, long offsetBytes, Memory<byte> bytes)
+    {
+        if (guard.Issue(() => pv.WriteAsync(offsetBytes, bytes)) is not { } writing)
+        {
+            return false;
+        }
+        await writing;
+        return true;
+    }
 }

@@ -68,13 +68,13 @@ public sealed class NewPhysicalVolume
         {
             var start = signature.OffsetBytes / pv.SectorSize * pv.SectorSize;
             var end = (signature.OffsetBytes + signature.LengthBytes + pv.SectorSize - 1) / pv.SectorSize * pv.SectorSize;
-            if (!await IssueAsync(guard, start, DiskMemory.Allocate((int)(end - start))))
+            if (!await MetadataWriter.TryWriteAsync(guard, pv, start, DiskMemory.Allocate((int)(end - start))))
             {
                 return false;
             }
         }
         // Write the note first, so that a retry recognizes the headers and the label as its own.
-        if (!await IssueAsync(guard, areas[0].OffsetBytes + NoteAt, Note(group, Uuid)))
+        if (!await MetadataWriter.TryWriteAsync(guard, pv, areas[0].OffsetBytes + NoteAt, Note(group, Uuid)))
         {
             return false;
         }
@@ -84,7 +84,7 @@ public sealed class NewPhysicalVolume
             var header = DiskMemory.Allocate(4096);
             var ignored = new TextLocation(OffsetBytes: 0, SizeBytes: 0, Crc: 0, Flags: 1);
             new MdaHeader(area.OffsetBytes, area.SizeBytes, ignored, default).Format(header.Span);
-            if (!await IssueAsync(guard, area.OffsetBytes, header))
+            if (!await MetadataWriter.TryWriteAsync(guard, pv, area.OffsetBytes, header))
             {
                 return false;
             }
@@ -92,7 +92,7 @@ public sealed class NewPhysicalVolume
         await pv.FlushAsync();
         var sectors = DiskMemory.Allocate(Math.Max(PvLabel.ScanSectors * PvLabel.SectorBytes, pv.SectorSize));
         new PvLabel(1, Uuid, Extents.DeviceBytes, [new DiskArea(Extents.StartBytes, 0)], areas, 2, 1, []).Format(sectors.Span[PvLabel.SectorBytes..]);
-        if (!await IssueAsync(guard, 0, sectors))
+        if (!await MetadataWriter.TryWriteAsync(guard, pv, 0, sectors))
         {
             return false;
         }
@@ -133,16 +133,6 @@ public sealed class NewPhysicalVolume
     /// <returns>The device's label; null if it has no valid one.</returns>
     /// <exception cref="IOException">The device failed.</exception>
     public static async ValueTask<PvLabel?> ReadLabelAsync(IPvArea pv) => (await PvScan.ReadLabelAsync(pv)).Label;
-
-    private async ValueTask<bool> IssueAsync(IWriteGuard guard, long offset, Memory<byte> bytes)
-    {
-        if (guard.Issue(() => pv.WriteAsync(offset, bytes)) is not { } writing)
-        {
-            return false;
-        }
-        await writing;
-        return true;
-    }
 
     /// <summary>The UUID from an interrupted attempt to add the device to this group; null if there was none.</summary>
     private static async ValueTask<LvmUuid?> LeftBehindAsync(IPvArea pv, LvmUuid group, ImmutableArray<DiskArea> areas)
