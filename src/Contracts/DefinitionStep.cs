@@ -81,6 +81,7 @@ public abstract record DefinitionStep(string Guest)
     public sealed record Restore(string Guest, byte[] Data) : DefinitionStep(Guest);
 
     /// <summary>Resolves the disk elements that belong to this domain, in one guest's XML or in that of many.</summary>
+    /// <param name="Guest">Empty, unless each disk should also name another host that writes to it.</param>
     public sealed record Sources(string Guest, string? Xml = null, IReadOnlyList<string>? Definitions = null) : DefinitionStep(Guest);
 
     /// <summary>Reports how the guest uses this domain's disks on this host.</summary>

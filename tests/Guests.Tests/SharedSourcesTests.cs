@@ -43,7 +43,7 @@ public sealed class SharedSourcesTests
     {
         string? found = null;
         await round.QueryAsync(
-            node => node.SourcesAsync(guest), (_, disks) => (found = disks is [var disk] ? disk.Portable : null) is not null);
+            new Sources("", guest), (_, reply) => (found = reply.Disks is [var disk] ? disk.Portable : null) is not null);
         return found;
     }
 

@@ -67,9 +67,16 @@ sealed partial class NodeClient
     public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
         SendAsync<RestartReply>(HttpMethod.Post, $"{Definition(guest)}/restart", request, once: true);
 
-    public DefinitionSteps Steps => new(StepAsync);
+    /// <returns>Null if the guest is not registered.</returns>
+    public async Task<DefinitionReply?> FindGuestAsync(string guest, bool isDirect = false) =>
+        (await StepAsync(new DefinitionStep.Find(guest) { Direct = isDirect })).Guest;
 
-    /// <summary>Passes on a step that this node has received. Other callers use <see cref="Steps"/>.</summary>
+    public async Task<IReadOnlyList<GuestUserReply>> UsersAsync(IReadOnlyList<string>? volumes = null) =>
+        (await StepAsync(new DefinitionStep.Users("", volumes))).Users ?? [];
+
+    public async Task<IReadOnlyList<DiskSourceReply>> OwnSourcesAsync(string xml) =>
+        (await StepAsync(new DefinitionStep.Sources("", xml) { Direct = true })).Disks ?? [];
+
     public Task<DefinitionStepReply> StepAsync(DefinitionStep step) =>
         SendAsync<DefinitionStepReply>(HttpMethod.Put, "v1/definition-steps", step, once: true);
 

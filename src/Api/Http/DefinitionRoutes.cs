@@ -44,13 +44,13 @@ static class DefinitionRoutes
             return new(warnings is [] ? guest : guest with { Warnings = [.. guest.Warnings ?? [], .. warnings] });
         }
 
-        DefinitionSteps StepsOf(HttpRequest http) => new(step => RunAsync(step, http));
+        async Task<DefinitionReply> ChangeAsync(DefinitionStep step, HttpRequest http) => (await RunAsync(step, http)).Guest!;
 
         app.MapMethods(Guest, ["PUT"], Role.Admin, "guest register '{guest}'",
             (string guest, RegisterGuestRequest? request, HttpRequest http) =>
-                ApiServer.Audited(node, http, StepsOf(http).RegisterAsync(guest, request?.Xml, request?.Restart)));
+                ApiServer.Audited(node, http, ChangeAsync(new DefinitionStep.Register(guest, request?.Xml, request?.Restart), http)));
         app.MapDelete(Guest, Role.Admin, "guest unregister '{guest}'", (string guest, bool? force, HttpRequest http) =>
-            ApiServer.Audited(node, http, StepsOf(http).UnregisterAsync(guest, force == true)));
+            ApiServer.Audited(node, http, ChangeAsync(new DefinitionStep.Unregister(guest) { Force = force == true }, http)));
         // An archive needs a larger BodyLimit than the other requests.
         app.MapMethods("/v1/definition-steps", ["PUT"], Role.Admin, "guest {action} '{guest|names}'",
             (DefinitionStep step, HttpRequest http) => StepAsync(node, RunAsync, step, http));

@@ -88,9 +88,9 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         bool IsComplete() => domain.Disks.Where(MayBeInPool).All(disk => found.ContainsKey(disk.Target));
         if (!IsComplete())
         {
-            await others.QueryAsync(node => node.SourcesAsync($"{domain.Root}", withWriters ? domain.Name : ""), (url, disks) =>
+            await others.QueryAsync(new DefinitionStep.Sources(withWriters ? domain.Name : "", $"{domain.Root}"), (url, reply) =>
             {
-                disks.ToList().ForEach(one => found.TryAdd(one.Target, (one, url)));
+                reply.Disks?.ToList().ForEach(one => found.TryAdd(one.Target, (one, url)));
                 return IsComplete();
             });
         }
@@ -151,7 +151,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     {
         var use = OwnUse(guest);
         await (use is not null ? Task.CompletedTask
-            : others.QueryAsync(node => node.UseAsync(guest), (_, reply) => (use = reply) is not null));
+            : others.QueryAsync(new DefinitionStep.Use($"{guest}"), (_, reply) => (use = reply.Use) is not null));
         return use;
     }
 

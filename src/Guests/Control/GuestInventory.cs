@@ -145,8 +145,8 @@ sealed class GuestInventory(
     /// <summary>The published files stand in for a domain that hangs.</summary>
     async Task<List<StoredGuestReply>> OtherRecordsAsync()
     {
-        var (replies, hasSilence) = await others.AskAllAsync(node => node.RecordsAsync(), RecordsTimeout);
-        var records = replies.SelectMany(reply => reply).ToList();
+        var (replies, hasSilence) = await others.AskAllAsync(new DefinitionStep.Records(""), RecordsTimeout);
+        var records = replies.SelectMany(reply => reply.Records ?? []).ToList();
         if (hasSilence)
         {
             records.AddRange(LibvirtFiles.In(folder.Location, "*.xml").Select(domain => new StoredGuestReply($"{domain.Root}", null)));

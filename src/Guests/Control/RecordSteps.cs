@@ -5,21 +5,20 @@ namespace OvirtSpm.Guests.Control;
 
 /// <summary>Carries out the steps that clones, snapshots, reverts and deletions need of a guest's record.</summary>
 sealed class RecordSteps(
-    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, LocalRemoval removal, LocalTidying tidying,
-    LocalDefinitions local, SavedMemory memory, GuestFolder folder)
+    LiveHost host, DefinitionStore store, GuestInventory inventory, GuestExport export, LocalTidying tidying, LocalDefinitions local,
+    SavedMemory memory, GuestFolder folder)
 {
     /// <summary>H35: version 1.5.0 would drop a claim, and lift the block of its holder.</summary>
     bool StoresClaims => host.Membership.Version.Current >= Superblock.ThirdVersion;
 
-    public async Task<RecordStepReply> ChangeClaimsAsync(
-        RegisteredGuest guest, Func<IReadOnlyList<GuestClaim>?, IReadOnlyList<GuestClaim>?> change)
-    {
-        guest = await store.ChangeAsync(guest, now => StoresClaims ? Readable(now) with { Claims = change(now.Record!.Claims) } : null);
-        return await DescribeAsync(guest, new());
-    }
+    public Task<RegisteredGuest> ChangeClaimsAsync(RegisteredGuest guest, Func<GuestRecord, IReadOnlyList<GuestClaim>?> change) =>
+        store.ChangeAsync(guest, now => StoresClaims ? Readable(now) with { Claims = change(now.Record!) } : null);
 
-    public async Task<RecordStepReply> DropSnapshotAsync(RecordStep.DropSnapshot step, RegisteredGuest guest, GuestNotes notes) =>
-        await DescribeAsync(await store.ChangeAsync(guest, now => WithoutSnapshot(Readable(now), step.Name, step.Disks)), notes);
+    public Task<RegisteredGuest> DropSnapshotAsync(RecordStep.DropSnapshot step, RegisteredGuest guest) =>
+        store.ChangeAsync(guest, now => WithoutSnapshot(Readable(now), step.Name, step.Disks));
+
+    public Task<RegisteredGuest> UnblockAsync(RecordStep.Unblock step, RegisteredGuest guest) => store.ChangeAsync(guest, now =>
+        now.Record?.Unfinished != step.Name ? null : now.Record with { IsMoving = false, IsRollingBack = false, Unfinished = null });
 
     public async Task<RecordStepReply> ReadArchiveAsync(RecordStep.ReadArchive step, RegisteredGuest guest, GuestNotes notes)
     {
@@ -27,25 +26,6 @@ sealed class RecordSteps(
         var archive = record.Snapshots?.FirstOrDefault(one => one.Entry.Name == step.Name)?.Unpack()
             ?? new GuestArchive(DomainXml.Parse(record.Xml), FirmwareState.Of(record)) { Settings = ArchivedSettings.Of(record) }.Format();
         return await DescribeAsync(guest, notes) with { Archive = archive };
-    }
-
-    public async Task<RecordStepReply> UnblockAsync(RecordStep.Unblock step, RegisteredGuest guest, GuestNotes notes)
-    {
-        guest = await store.ChangeAsync(guest, now => now.Record?.Unfinished != step.Name ? null
-            : now.Record with { IsMoving = false, IsRollingBack = false, Unfinished = null });
-        return await DescribeAsync(guest, notes);
-    }
-
-    public async Task<RecordStepReply> CheckUndefineAsync(RegisteredGuest guest, GuestNotes notes)
-    {
-        await removal.CheckAsync(guest);
-        return await DescribeAsync(guest, notes);
-    }
-
-    public async Task<RecordStepReply> UndefineAsync(RegisteredGuest guest, GuestNotes notes)
-    {
-        await removal.UndefineAsync(RequireBlocked(guest), notes);
-        return await DescribeAsync(guest, notes);
     }
 
     public async Task<RecordStepReply> SaveEditsAsync(RegisteredGuest guest, GuestNotes notes)
@@ -56,16 +36,10 @@ sealed class RecordSteps(
         return new(reply.Record with { HasEdits = await local.HasEditsAsync(guest) ? true : null });
     }
 
-    public async Task<RecordStepReply> DeleteAsync(RegisteredGuest guest, GuestNotes notes)
-    {
-        await store.DeleteAsync(RequireBlocked(guest));
-        return await DescribeAsync(guest, notes);
-    }
-
     /// <summary>A record that is blocked still has its snapshots.</summary>
     static GuestRecord Readable(RegisteredGuest guest) => guest.Record is { IsRollingBack: true } blocked ? blocked : guest.Valid;
 
-    static RegisteredGuest RequireBlocked(RegisteredGuest guest) => guest.Record is null or { Unfinished: not null } ? guest
+    public static RegisteredGuest RequireBlocked(RegisteredGuest guest) => guest.Record is null or { Unfinished: not null } ? guest
         : throw Refusal.Conflict($"guest '{guest.Name}' was changed during its deletion. Repeat the command.");
 
     static List<StoredSnapshot> Others(GuestRecord record, string name) =>
@@ -84,13 +58,13 @@ sealed class RecordSteps(
         return WithSnapshots(record, Others(record, name));
     }
 
-    public async Task<RecordStepReply> PutSnapshotAsync(RecordStep.PutSnapshot step, RegisteredGuest guest, GuestNotes notes)
+    public async Task<RegisteredGuest> PutSnapshotAsync(RecordStep.PutSnapshot step, RegisteredGuest guest, GuestNotes notes)
     {
         var entry = new SnapshotEntry(step.Name, host.Clock.GetUtcNow(), step.Disks, step.Steps);
         var exported = await export.ExportAsync(guest);
         notes.Warnings.AddRange(exported.Warnings ?? []);
         var snapshot = StoredSnapshot.Of(entry, exported.Data!);
-        guest = await store.ChangeAsync(guest, now =>
+        return await store.ChangeAsync(guest, now =>
         {
             List<StoredSnapshot> all = [.. Others(now.Valid, entry.Name), snapshot];
             if (all.Sum(one => (long)one.Archive.Length) > StoredSnapshot.TotalBytes)
@@ -100,7 +74,6 @@ sealed class RecordSteps(
             }
             return WithSnapshots(now.Valid, all);
         });
-        return await DescribeAsync(guest, notes);
     }
 
     public async Task<RecordStepReply> DescribeAsync(RegisteredGuest guest, GuestNotes notes)

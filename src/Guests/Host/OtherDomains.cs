@@ -12,8 +12,6 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
     public Func<string, DefinitionStep, TimeSpan, Task<DefinitionStepReply>> Query { get; init; } =
         (url, step, timeout) => AskWhileProbedAsync(url, step, timeout, clock);
 
-    public static DefinitionSteps At(string url) => new(step => PassOnAsync(url, step));
-
     public static async Task<DefinitionStepReply> PassOnAsync(string url, DefinitionStep step)
     {
         await using var node = new NodeClient(url);
@@ -41,10 +39,10 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
     /// <summary>Queries all nodes at once. A domain that hangs causes no delay if the others have the answer.</summary>
     /// <param name="take">Receives each node's address and reply, and returns whether the answer is complete.</param>
     /// <exception cref="Refusal">The answer is incomplete, and a node has failed.</exception>
-    public async Task QueryAsync<T>(Func<DefinitionSteps, Task<T>> ask, Func<string, T, bool> take)
+    public async Task QueryAsync(DefinitionStep step, Func<string, DefinitionStepReply, bool> take)
     {
         Refusal? failure = null;
-        for (var open = urls().Select(url => TryAsync(url, ask, QueryTimeout)).ToList(); open is not [];)
+        for (var open = urls().Select(url => TryAsync(url, step, QueryTimeout)).ToList(); open is not [];)
         {
             var first = await Task.WhenAny(open);
             open.Remove(first);
@@ -63,9 +61,9 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
     }
 
     /// <returns>The replies, and whether a node has failed to give one.</returns>
-    public async Task<(List<T> Replies, bool HasSilence)> AskAllAsync<T>(Func<DefinitionSteps, Task<T>> ask, TimeSpan timeout)
+    public async Task<(List<DefinitionStepReply> Replies, bool HasSilence)> AskAllAsync(DefinitionStep step, TimeSpan timeout)
     {
-        var answers = await Task.WhenAll(urls().Select(url => TryAsync(url, ask, timeout)));
+        var answers = await Task.WhenAll(urls().Select(url => TryAsync(url, step, timeout)));
         var replies = answers.Where(answer => answer.Failure is null).Select(answer => answer.Reply).ToList();
         return (replies, replies.Count < answers.Length);
     }
@@ -87,21 +85,19 @@ sealed class OtherDomains(Func<IEnumerable<string>> urls, TimeProvider clock)
 
     async Task<Dictionary<int, GuestSourcesReply>> AskForAllAsync(string url, IReadOnlyList<string> definitions)
     {
-        var sources = await Queries(url, QueryTimeout).SourcesOfEachAsync(definitions);
-        return sources.ToDictionary(guest => guest.Index);
+        var reply = await Query(url, new DefinitionStep.Sources("", Definitions: definitions), QueryTimeout);
+        return (reply.Sources ?? []).ToDictionary(guest => guest.Index);
     }
 
-    DefinitionSteps Queries(string url, TimeSpan timeout) => new(step => Query(url, step, timeout));
-
-    async Task<(string Url, T Reply, Refusal? Failure)> TryAsync<T>(string url, Func<DefinitionSteps, Task<T>> ask, TimeSpan timeout)
+    async Task<(string Url, DefinitionStepReply Reply, Refusal? Failure)> TryAsync(string url, DefinitionStep step, TimeSpan timeout)
     {
         try
         {
-            return (url, await ask(Queries(url, timeout)), null);
+            return (url, await Query(url, step, timeout), null);
         }
         catch (Refusal failed)
         {
-            return (url, default!, failed);
+            return (url, new(), failed);
         }
     }
 }

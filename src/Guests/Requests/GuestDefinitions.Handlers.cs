@@ -9,7 +9,7 @@ namespace OvirtSpm.Guests.Requests;
 // The table of the requests about guests, and the handlers that need more than one call.
 sealed partial class GuestDefinitions
 {
-    void AddHandlers(RecordSteps records)
+    void AddHandlers(RecordSteps records, LocalRemoval removal)
     {
         table.Add<Sources>(async step => step.Definitions is { } many ? new() { Sources = await sources.OwnOfEachAsync(many) }
             : new(Disks: await sources.OwnAsync(DomainXml.Parse(step.Xml ?? ""), withWriters: step.Guest.Length > 0)));
@@ -46,18 +46,26 @@ sealed partial class GuestDefinitions
 
         table.Add<RecordStep.Read>((_, guest, notes) => records.DescribeAsync(guest, notes));
         table.Add<RecordStep.Check>((_, guest, notes) => records.DescribeAsync(guest, notes));
-        table.Add<RecordStep.Claim>((step, guest, _) => records.ChangeClaimsAsync(guest, held => ClaimRules.Take(held, step)));
-        table.Add<RecordStep.Release>((step, guest, _) => records.ChangeClaimsAsync(guest, held => ClaimRules.Release(held, step)));
-        table.Add<RecordStep.PutSnapshot>(records.PutSnapshotAsync);
-        table.Add<RecordStep.DropSnapshot>(records.DropSnapshotAsync);
         table.Add<RecordStep.ReadArchive>(records.ReadArchiveAsync);
-        table.Add<RecordStep.Block>(async (step, guest, notes) =>
-            await records.DescribeAsync(await restoration.BlockAsync(guest, step.Name, notes), notes));
-        table.Add<RecordStep.Unblock>(records.UnblockAsync);
-        table.Add<RecordStep.CheckUndefine>((_, guest, notes) => records.CheckUndefineAsync(guest, notes));
-        table.Add<RecordStep.Undefine>((_, guest, notes) => records.UndefineAsync(guest, notes));
         table.Add<RecordStep.SaveEdits>((_, guest, notes) => records.SaveEditsAsync(guest, notes));
-        table.Add<RecordStep.Delete>((_, guest, notes) => records.DeleteAsync(guest, notes));
+        AddChange<RecordStep.Claim>((step, guest, _) => records.ChangeClaimsAsync(guest, now => ClaimRules.Take(now.Claims, step)));
+        AddChange<RecordStep.Release>((step, guest, _) => records.ChangeClaimsAsync(guest, now => ClaimRules.Release(now.Claims, step)));
+        AddChange<RecordStep.PutSnapshot>(records.PutSnapshotAsync);
+        AddChange<RecordStep.DropSnapshot>((step, guest, _) => records.DropSnapshotAsync(step, guest));
+        AddChange<RecordStep.Block>((step, guest, notes) => restoration.BlockAsync(guest, step.Name, notes));
+        AddChange<RecordStep.Unblock>((step, guest, _) => records.UnblockAsync(step, guest));
+        AddWork<RecordStep.CheckUndefine>((guest, _) => removal.CheckAsync(guest));
+        AddWork<RecordStep.Undefine>((guest, notes) => removal.UndefineAsync(RecordSteps.RequireBlocked(guest), notes));
+        AddWork<RecordStep.Delete>((guest, _) => store.DeleteAsync(RecordSteps.RequireBlocked(guest)));
+
+        void AddWork<T>(Func<RegisteredGuest, GuestNotes, Task> work) where T : RecordStep => AddChange<T>(async (_, guest, notes) =>
+        {
+            await work(guest, notes);
+            return guest;
+        });
+
+        void AddChange<T>(Func<T, RegisteredGuest, GuestNotes, Task<RegisteredGuest>> change) where T : RecordStep =>
+            table.Add<T>(async (step, guest, notes) => await records.DescribeAsync(await change(step, guest, notes), notes));
     }
 
     static Task<Reply> Nothing(DefinitionStep step) => Task.FromResult(new Reply());
@@ -101,7 +109,7 @@ sealed partial class GuestDefinitions
     async Task<Reply> RegisterAsync(Register step)
     {
         var registered = await registration.RegisterAsync(step);
-        await Steps.Direct.FindAsync(registered.Name);
+        await StepAsync(new Find(registered.Name) { Direct = true });
         return new(registered);
     }
 

@@ -48,19 +48,17 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         var (memory, unregistered) = (new SavedMemory(host, store, folder), new UnregisteredFirmware(host, poolDisks, folder));
         Upkeep = new(disks, store, locator, sources, runs, local, doubles, autostart, tidying, memory, unregistered, folder);
         Obstacles = new(host, locator, saved, folder);
-        var starts = new LibvirtStarter(host, Steps, runs, folder);
+        var starts = new LibvirtStarter(host, this, runs, folder);
         Restarts = new(disks, store, sources, runs, ends, others, silence, folder, restarts, starts);
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
         var removal = new LocalRemoval(host, restoration, local, kept, folder);
         table = new(locator, doubles);
-        AddHandlers(new RecordSteps(host, store, inventory, export, removal, tidying, local, memory, folder));
+        AddHandlers(new RecordSteps(host, store, inventory, export, tidying, local, memory, folder), removal);
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
         var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, Restarts.Halted, folder);
         var settings = new GuestSettings(host, store, folder);
         Control = new(store, locator, doubles, manualStart, shutdown, settings, admission, memory, inventory, folder);
     }
-
-    DefinitionSteps Steps => new(StepAsync);
 
     public GuestRestarts Restarts { get; }
 
@@ -105,7 +103,7 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         var isRestart = RestartNote.Read(folder, guest) is not null;
         if (isRestart || isAutostart)
         {
-            await Steps.CheckStartAsync(guest);
+            await StepAsync(new DefinitionStep.CheckStart($"{guest}"));
         }
         return isRestart;
     }
@@ -126,7 +124,7 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         async Task SaveAsync(DiskUseReply use)
         {
             await runs.NoteStopAsync(guest, name, use);
-            await Steps.EndAsync(guest);
+            await StepAsync(new DefinitionStep.End($"{guest}"));
         }
     }
 
@@ -142,7 +140,7 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         }
         try
         {
-            await Steps.ReleaseDiskAsync(guest, unplugged.Disk);
+            await StepAsync(new DefinitionStep.ReleaseDisk($"{guest}", [unplugged.Disk]));
             return true;
         }
         catch (Refusal refused)
@@ -163,8 +161,9 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         {
             return null;
         }
-        var current = (await Steps.FindAsync($"{stored.Uuid}"))?.Revision;
-        return current is null || current == PortableXml.RevisionOf(stored) ? null : (await Steps.DefineAsync($"{stored.Uuid}")).Warnings;
+        var current = (await StepAsync(new DefinitionStep.Find($"{stored.Uuid}"))).Guest?.Revision;
+        return current is null || current == PortableXml.RevisionOf(stored) ? null
+            : (await StepAsync(new DefinitionStep.Define($"{stored.Uuid}"))).Guest!.Warnings;
     }
 
     /// <summary>Saves a disk that was just added to a libvirt domain, or removed from it.</summary>
@@ -172,7 +171,7 @@ sealed partial class GuestDefinitions : IGuestDefinitions
     {
         if (folder.Published.Contains(changed.Domain) || await store.FindAsync(changed.Domain) is not null)
         {
-            await Steps.SetDiskAsync((await local.ReadAsync(changed.Domain)).Uuid, changed.Target);
+            await StepAsync(new DefinitionStep.SetDisk($"{(await local.ReadAsync(changed.Domain)).Uuid}", [changed.Target]));
         }
         return changed;
     }

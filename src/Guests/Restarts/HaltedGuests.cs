@@ -49,7 +49,7 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
         var hold = runs.RunsStale(guest) ? DiskUseReply.Elsewhere : sources.OwnUse(guest.Uuid)?.Hold;
         if (hold is null)
         {
-            await others.QueryAsync(node => node.UseAsync(guest.Uuid), (_, use) => (hold = use?.Hold) is not null);
+            await others.QueryAsync(new DefinitionStep.Use($"{guest.Uuid}"), (_, reply) => (hold = reply.Use?.Hold) is not null);
         }
         if (hold == DiskUseReply.Superseded || hold is null && status == "guest-panicked")
         {

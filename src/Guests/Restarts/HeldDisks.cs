@@ -16,8 +16,8 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     public async Task<List<DiskHolder>> AllAsync(DomainXml portable, FenceOrder? fence)
     {
         var nodes = (await sources.ResolveAsync(portable)).Values.Select(disk => disk.Node).Distinct();
-        var replies = await Task.WhenAll(nodes.Select(node =>
-            node is null ? OwnAsync(portable, fence) : OtherDomains.At(node).HoldersAsync($"{portable.Root}", fence)));
+        var replies = await Task.WhenAll(nodes.Select(async node => node is null ? await OwnAsync(portable, fence)
+            : (await OtherDomains.PassOnAsync(node, new DefinitionStep.Holders("", $"{portable.Root}", fence))).Holders ?? []));
         return [.. replies.SelectMany(holders => holders)];
     }
 

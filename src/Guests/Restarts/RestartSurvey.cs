@@ -140,7 +140,7 @@ sealed class RestartSurvey(
     /// <returns>The hosts that renew in another domain, and those that are fenced or confirmed dead there.</returns>
     async Task<(HashSet<string> Renewing, HashSet<string> Gone)> ReadElsewhereAsync()
     {
-        var (replies, _) = await others.AskAllAsync(node => node.RenewingAsync(), QueryTimeout);
-        return ([.. replies.SelectMany(reply => reply.Renewing)], [.. replies.SelectMany(reply => reply.Gone)]);
+        var (replies, _) = await others.AskAllAsync(new DefinitionStep.Renewing(""), QueryTimeout);
+        return ([.. replies.SelectMany(reply => reply.Names ?? [])], [.. replies.SelectMany(reply => reply.Gone ?? [])]);
     }
 }

@@ -133,12 +133,15 @@ sealed class GuestDoubles(DefinitionStore store, DiskSources sources, OtherDomai
 
     static bool IsRecord(DefinitionReply? guest) => guest is not null && new GuestLocation(guest, null, null).IsValid;
 
-    Task<(List<DefinitionReply?> Found, bool HasSilence)> FindRecordsAsync(string guest) =>
-        others.AskAllAsync(node => node.FindAsync(guest), QueryTimeout);
+    async Task<(List<DefinitionReply?> Found, bool HasSilence)> FindRecordsAsync(string guest)
+    {
+        var (replies, hasSilence) = await others.AskAllAsync(new DefinitionStep.Find(guest), QueryTimeout);
+        return (replies.ConvertAll(reply => reply.Guest), hasSilence);
+    }
 
     async Task<(List<DiskSourceReply> Found, bool HasSilence)> FindDisksAsync(string xml)
     {
-        var (replies, hasSilence) = await others.AskAllAsync(node => node.SourcesAsync(xml), QueryTimeout);
-        return ([.. replies.SelectMany(disks => disks)], hasSilence);
+        var (replies, hasSilence) = await others.AskAllAsync(new DefinitionStep.Sources("", xml), QueryTimeout);
+        return ([.. replies.SelectMany(reply => reply.Disks ?? [])], hasSilence);
     }
 }

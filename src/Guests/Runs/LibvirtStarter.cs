@@ -1,11 +1,11 @@
 namespace OvirtSpm.Guests.Runs;
 
 /// <summary>Defines a registered guest in this host's libvirt, and starts it.</summary>
-sealed class LibvirtStarter(LiveHost host, DefinitionSteps steps, GuestRuns runs, GuestFolder folder)
+sealed class LibvirtStarter(LiveHost host, IGuestDefinitions definitions, GuestRuns runs, GuestFolder folder)
 {
     public async Task<DefinitionReply> StartAsync(string guest, bool isRestart)
     {
-        var defined = await steps.DefineAsync(guest);
+        var defined = (await definitions.StepAsync(new DefinitionStep.Define(guest))).Guest!;
         var began = DateTime.UtcNow;
         try
         {

@@ -42,11 +42,12 @@ sealed class RunDisks(AttachmentService disks, DiskSources sources)
             return;
         }
         var (domain, failures) = (DefinitionWith(record, held), new List<Refusal>());
+        var guest = $"{domain.Uuid}";
         foreach (var (disk, (_, node)) in await sources.ResolveAsync(domain))
         {
             try
             {
-                await (node is null ? ProbeAsync(disk) : OtherDomains.At(node).ProbeDiskAsync(domain.Uuid, disk));
+                await (node is null ? ProbeAsync(disk) : OtherDomains.PassOnAsync(node, new DefinitionStep.ProbeDisk(guest, [disk])));
                 return;
             }
             catch (Refusal refused)

@@ -23,9 +23,9 @@ sealed class GuestLocator(DefinitionStore store, OtherDomains others)
         var best = await store.FindAsync(guest) is { } own ? new GuestLocation(own.Describe(), own, null) : null;
         if (!isDirect && best is not { IsValid: true })
         {
-            await others.QueryAsync(node => node.FindAsync(guest), (url, found) =>
+            await others.QueryAsync(new DefinitionStep.Find(guest), (url, reply) =>
             {
-                best = new[] { best, found is null ? null : new(found, null, url) }.MaxBy(one => one?.Rank);
+                best = new[] { best, reply.Guest is { } found ? new(found, null, url) : null }.MaxBy(one => one?.Rank);
                 return best is { IsValid: true };
             });
         }

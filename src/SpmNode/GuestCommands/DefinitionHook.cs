@@ -40,16 +40,16 @@ static class DefinitionHook
             return;
         }
         await using var node = TokenClient.OfUser(url, StartTimeout);
-        var guest = await (action switch
+        var reply = await node.StepAsync(action switch
         {
-            NextStep.Begin => node.Steps.BeginAsync(domain.Uuid, $"{domain.Root}"),
-            NextStep.Arrive => node.Steps.ArriveAsync(domain.Uuid, $"{domain.Root}"),
-            _ => node.Steps.FindAsync($"{domain.Uuid}"),
+            NextStep.Begin => new DefinitionStep.Begin($"{domain.Uuid}", $"{domain.Root}"),
+            NextStep.Arrive => new DefinitionStep.Arrive($"{domain.Uuid}", $"{domain.Root}"),
+            _ => new DefinitionStep.Find($"{domain.Uuid}"),
         });
         if (operation == "restore")
         {
             // H8 does not apply: saved memory fits only the hardware that it was saved with, and G7 has checked its disks.
-            PortableXml.SetRevision(domain, guest?.Revision);
+            PortableXml.SetRevision(domain, reply.Guest?.Revision);
         }
     }
 
@@ -59,7 +59,7 @@ static class DefinitionHook
         if (PortableXml.RevisionOf(domain) is not null)
         {
             await using var node = TokenClient.OfUser(url, PublishTimeout);
-            await ((Task)node.Steps.FindAsync(domain.Name)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)node.StepAsync(new DefinitionStep.Find(domain.Name))).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

@@ -55,7 +55,7 @@ static class DefinitionVerbs
         {
             // With --domain, a repetition must not find the guest's other record.
             var removed = DomainRoute.Current is { IsNamed: true }
-                ? await node.Steps.Direct.UnregisterAsync(guest, parsed.GetValue(force))
+                ? (await node.StepAsync(new DefinitionStep.Unregister(guest) { Direct = true, Force = parsed.GetValue(force) })).Guest!
                 : await node.UnregisterGuestAsync(guest, parsed.GetValue(force));
             await (await OtherHostsAsync(node)).WarnOfLeftoversAsync(removed);
             return removed;

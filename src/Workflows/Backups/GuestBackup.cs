@@ -67,7 +67,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
     {
         await using var node = context.Connect(own[0].Url);
         await node.OnAsync(request.On);
-        if (await node.Steps.ExportAsync(guest.Uuid) is not ({ } data, var warnings))
+        if (await node.StepAsync(new DefinitionStep.Export($"{guest.Uuid}")) is not { Data: { } data, Warnings: var warnings })
         {
             return;
         }
@@ -77,7 +77,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
         {
             archive = await new LastRun(context, guest, own).ArchiveAsync(node, archive);
         }
-        captured.Add((archive, warnings));
+        captured.Add((archive, warnings ?? []));
     }
 
     static bool IsOf(BackupManifest backup, ImageReference disk)

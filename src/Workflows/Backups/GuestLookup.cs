@@ -12,7 +12,7 @@ static class GuestLookup
     {
         try
         {
-            return await node.Steps.UsersAsync();
+            return await node.UsersAsync();
         }
         catch (Refusal unable) when (unable.Code is RefusalCode.Unsupported or RefusalCode.Denied)
         {

@@ -32,7 +32,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
         var target = chosen ?? domains.Find(domain => archive.Disks.Any(disk => Staged(disk, domain.Volumes) is not null))
             ?? domains.Find(domain => domain.Volumes.Any(Staging.IsLeftover)) ?? await PlaceAsync(others);
         await using var node = context.Connect(target.Url!);
-        var guest = await node.Steps.FindAsync(name);
+        var guest = await node.FindGuestAsync(name);
         // An interrupted run may have registered the guest without renaming its disks.
         if (guest is null || !archive.Disks.Any(disk => guest.Disks.Contains(Staged(disk, target.Volumes)?.Image)))
         {
@@ -61,7 +61,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
     async Task<DefinitionReply> RestoreAsync(NodeClient node, RestoreTarget target)
     {
         var definition = copyName is null ? archive.Definition : new CopiedDefinition(copyName, context.NoteOnce).Of(archive.Definition);
-        await node.Steps.CheckVacancyAsync(name, $"{definition.Root}");
+        await node.StepAsync(new DefinitionStep.CheckVacancy(name, $"{definition.Root}"));
         CheckOriginals();
         await source.VerifyAsync();
         foreach (var domain in domains)
@@ -79,7 +79,7 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
                 restored[disk.Target] = volume with { Alias = AliasOf(disk) };
             }
             var data = await source.ConnectAsync(definition, restored, domains, isCopy: copyName is not null);
-            return await node.Steps.RestoreAsync(name, data);
+            return (await node.StepAsync(new DefinitionStep.Restore(name, data))).Guest!;
         }
         catch (Refusal full) when (full.Code == RefusalCode.NoSpace)
         {

@@ -165,7 +165,7 @@ sealed class GuestSource(WorkflowContext context, BackupCatalog catalog, StoredA
     {
         try
         {
-            await node.Steps.DefineAsync($"{guest.Uuid}");
+            await node.StepAsync(new DefinitionStep.Define($"{guest.Uuid}"));
         }
         catch (Refusal failed)
         {

@@ -45,7 +45,8 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
         foreach (var inDomain in domains)
         {
             async Task<IReadOnlyList<(string, bool)>> AskAsync(NodeClient there) =>
-                await there.Steps.RanLastAsync(guest.Uuid, [.. inDomain]) is { } run ? [run] : [];
+                await there.StepAsync(new DefinitionStep.RanLast($"{guest.Uuid}", [.. inDomain])) is { Names: [var host] } run
+                    ? [(host, run.RanLast == true)] : [];
             runs.AddRange(await PoolHosts.CollectAsync(context.Connect, inDomain.Key, hosts, AskAsync, NoteSilence));
         }
         return runs.GroupBy(run => run.Host).ToDictionary(host => host.Key, host => host.Count(run => run.IsUnchanged) == domains.Count);
@@ -64,6 +65,6 @@ sealed class LastRun(WorkflowContext context, GuestUserReply guest, List<BackupD
     {
         await using var there = context.Connect(disks[0].Url);
         await there.OnAsync(host);
-        return (await there.Steps.ExportAsync(guest.Uuid)).Archive is { } data ? GuestArchive.Read(data) : null;
+        return (await there.StepAsync(new DefinitionStep.Export($"{guest.Uuid}"))).Data is { } data ? GuestArchive.Read(data) : null;
     }
 }

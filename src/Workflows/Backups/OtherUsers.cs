@@ -22,7 +22,7 @@ sealed class OtherUsers
             var hosts = (await node.HostsAsync()).Where(host => host.Url is [_, ..]).ToList();
             List<string> volumes = [.. inDomain.SelectMany(disk => disk.OwnVolumes)];
             var answers = await PoolHosts.AskAsync(context.ConnectAsNode, inDomain.Key,
-                hosts.Where(host => host.MayAnswer()).Select(host => host.Name), there => there.Steps.UsersAsync(volumes));
+                hosts.Where(host => host.MayAnswer()).Select(host => host.Name), there => there.UsersAsync(volumes));
             var answered = answers.Where(answer => answer.Value is not null).ToDictionary(answer => answer.Domain, answer => answer.Value!);
             if (answered.Count == 0)
             {

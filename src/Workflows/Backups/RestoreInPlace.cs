@@ -21,7 +21,7 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
     {
         var silent = await ReadDomainsAsync(url);
         await using var node = context.Connect(domains[0].Url!);
-        if (await node.Steps.FindAsync(uuid) is not { } guest)
+        if (await node.FindGuestAsync(uuid) is not { } guest)
         {
             await RequireLostAsync(node, silent);
             context.Warn($"the pool has neither guest '{name}' nor its disks, so it is restored as without --in-place");
@@ -96,7 +96,7 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
             throw Refusal.NotFound($"{absence}. If libvirt has it, run 'spm guest register {Shell.Name(uuid)}' first; otherwise omit "
                 + $"--in-place. {CopyAdvice}");
         }
-        if (await node.Steps.FindAsync(name) is not null)
+        if (await node.FindGuestAsync(name) is not null)
         {
             throw Refusal.NotFound($"{absence}, and another guest has that name. {CopyAdvice}");
         }
@@ -118,10 +118,9 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
     /// <returns>The files in which the node has kept the present definition and firmware.</returns>
     async Task<IReadOnlyList<string>> BeginAsync(NodeClient node, RestoreClaim claim)
     {
-        var (record, kept) = await node.Steps.For(claim.Attempt).BeginRollbackAsync(uuid, archive.Format());
-        var attempt = GuestRecord.Parse(record)?.Run ?? Guid.NewGuid();
-        key = $"{attempt}";
-        return kept;
+        var reply = await node.StepAsync(new DefinitionStep.BeginRollback(uuid, archive.Format()) { Attempt = claim.Attempt });
+        key = $"{GuestRecord.Parse(reply.Data)?.Run ?? Guid.NewGuid()}";
+        return reply.Guest?.Kept ?? [];
     }
 
     /// <summary>The attempt may be repeated with another checkpoint, so the key also depends on the backup.</summary>
@@ -235,7 +234,7 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
         }
         List<VolumeReply> volumes = [.. domains.SelectMany(domain => domain.Volumes)];
         var data = await source.ConnectAsync(archive.Definition, restored, domains, isCopy: false);
-        var after = await node.Steps.For(claim.Attempt).EndRollbackAsync(uuid, data);
+        var after = (await node.StepAsync(new DefinitionStep.EndRollback(uuid, data) { Attempt = claim.Attempt })).Guest!;
         foreach (var id in before.Disks.Except(after.Disks))
         {
             var alias = volumes.Find(volume => volume.DiskId == id && VolumePart.IsTop(volume))?.Alias;

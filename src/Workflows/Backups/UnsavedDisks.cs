@@ -83,7 +83,7 @@ sealed class UnsavedDisks(WorkflowContext context, IReadOnlyList<RestoreTarget> 
         foreach (var home in domains)
         {
             await using var node = context.Connect(home.Url!);
-            if (await node.Steps.Direct.SourcesAsync(query) is [var source]
+            if (await node.OwnSourcesAsync(query) is [var source]
                 && home.Volumes.Where(one => one.Volume == source.Volume).ToList() is [var volume])
             {
                 return (home, volume);

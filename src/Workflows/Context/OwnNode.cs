@@ -8,7 +8,7 @@ sealed record OwnNode(INodeService Service, string Url)
 {
     public IGuestDefinitions Definitions => Service.Definitions ?? throw DefinitionRoutes.NoGuests;
 
-    public DefinitionSteps Steps => new(Definitions.StepAsync);
+    public async Task<DefinitionReply?> StepAsync(DefinitionStep step) => (await Definitions.StepAsync(step)).Guest;
 
     public string Host => Service.Status().Name;
 }

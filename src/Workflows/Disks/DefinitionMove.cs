@@ -18,33 +18,34 @@ static class DefinitionMove
         {
             throw Refusal.Invalid($"'{reference}' is already in that domain.");
         }
-        var (inSource, inTarget) = (source.Steps.Direct, target.Steps.Direct);
+        var uuid = $"{guest}";
+        var drop = new DefinitionStep.Drop(uuid) { Direct = true };
         // A repeated move may have another target than the interrupted one, whose copy may already be in use.
-        var (own, best) = (await inSource.FindAsync($"{guest}"), await source.Steps.FindAsync($"{guest}"));
-        var there = await inTarget.FindAsync($"{guest}");
+        var (own, best) = (await source.FindGuestAsync(uuid, isDirect: true), await source.FindGuestAsync(uuid));
+        var there = await target.FindGuestAsync(uuid, isDirect: true);
         if (best?.Volume != own?.Volume && best?.Volume != there?.Volume)
         {
-            await inSource.DropAsync(guest);
+            await source.StepAsync(drop);
             throw Refusal.Conflict($"an earlier move has put '{reference}' into a third domain, and is now complete. Move it from there.");
         }
         if (own?.State != DefinitionReply.Moving && there is { State: not (DefinitionReply.Moving or DefinitionReply.Damaged) })
         {
             throw Guests.Runs.GuestDoubles.SeveralRecords(there.Name);
         }
-        var record = await inSource.LeaveAsync(guest);
+        var record = (await source.StepAsync(new DefinitionStep.Leave(uuid) { Direct = true })).Data!;
         try
         {
-            there = await inTarget.ReceiveAsync(guest, record);
+            there = (await target.StepAsync(new DefinitionStep.Receive(uuid, record) { Direct = true })).Guest!;
         }
         catch (Refusal refused) when (refused.TransportError is null)
         {
-            if (await inTarget.FindAsync($"{guest}") is null)
+            if (await target.FindGuestAsync(uuid, isDirect: true) is null)
             {
-                await inSource.StayAsync(guest);
+                await source.StepAsync(new DefinitionStep.Stay(uuid) { Direct = true });
             }
             throw;
         }
-        await inSource.DropAsync(guest);
+        await source.StepAsync(drop);
         return await target.AskAsync(new GetVolumeRequest(there.Volume));
     }
 

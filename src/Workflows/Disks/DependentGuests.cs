@@ -23,7 +23,7 @@ static class DependentGuests
             var byName = named.GroupBy(one => one.Domain.Name);
             return [.. byName.Select(same => new DefinedGuestReply(same.Key, self) { State = same.Last().State })];
         }
-        var users = await new DefinitionSteps(definitions.StepAsync).UsersAsync(volumes);
+        var users = (await definitions.StepAsync(new DefinitionStep.Users("", volumes))).Users ?? [];
         return
         [
             .. users.Where(user => user.Disks.Any(used => volumes.Contains(used.Volume ?? ""))).Select(user =>
@@ -105,7 +105,7 @@ static class DependentGuests
     /// <summary>Without its record, a guest whose disks are in another domain could neither start nor save its firmware state.</summary>
     public static async Task RefuseDetachAsync(ConnectNode connect, string url, string domain)
     {
-        var answer = await DomainQuery.AskOneAsync(connect, url, node => node.Steps.UsersAsync(), UsersTimeout);
+        var answer = await DomainQuery.AskOneAsync(connect, url, node => node.UsersAsync(), UsersTimeout);
         // A local domain has no records.
         if (answer.Failure is { Code: not RefusalCode.Unsupported } failure)
         {

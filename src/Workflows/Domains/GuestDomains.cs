@@ -29,7 +29,7 @@ static class GuestDomains
     {
         try
         {
-            var volumes = (await node.Steps.UsersAsync()).Where(user => user.Name == guest).SelectMany(WritableVolumesOf).ToList();
+            var volumes = (await node.UsersAsync()).Where(user => user.Name == guest).SelectMany(WritableVolumesOf).ToList();
             return volumes is [] ? null : volumes;
         }
         catch (Refusal)

@@ -10,14 +10,14 @@ sealed class OtherDefinitions(WorkflowContext context, string url, string here)
     /// <summary>Warns of each host whose libvirt has something else with the name or the UUID of a registered guest.</summary>
     public Task WarnOfClashesAsync(DefinitionReply guest) => WarnAsync(guest, async node =>
     {
-        var found = await node.Steps.FindAsync($"{guest.Uuid}");
+        var found = await node.FindGuestAsync($"{guest.Uuid}");
         return [.. (found?.Warnings ?? []).Select(clash => $"the guest cannot be started: {clash}")];
     });
 
     /// <summary>Warns of each host that still has the definition of a guest that is not registered any more.</summary>
     public Task WarnOfLeftoversAsync(DefinitionReply guest) => WarnAsync(guest, async node =>
     {
-        var users = await node.Steps.UsersAsync();
+        var users = await node.UsersAsync();
         if (!users.Any(user => user.Uuid == guest.Uuid && user is { Libvirt: not null, IsRegistered: false }))
         {
             return [];

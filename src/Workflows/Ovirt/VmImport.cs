@@ -132,7 +132,7 @@ sealed class VmImport(VmReview review, DiskNames names, TargetHost host, IReadOn
         var (domain, sources) = (DomainXml.Parse($"{portable}"), new List<DiskSourceReply>());
         foreach (var node in nodes.Values)
         {
-            sources.AddRange(await node.Steps.Direct.SourcesAsync($"{portable}"));
+            sources.AddRange(await node.OwnSourcesAsync($"{portable}"));
         }
         foreach (var disk in domain.Disks.Where(disk => ImageReference.Of(disk) is not null))
         {

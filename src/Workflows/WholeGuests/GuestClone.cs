@@ -21,7 +21,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
     public async Task<DefinitionReply> RunAsync()
     {
         var pool = await PoolDisks.ReadAsync(context);
-        var copy = await original.Own.Steps.FindAsync(name);
+        var copy = await original.Own.StepAsync(new DefinitionStep.Find(name));
         if (copy is null or { State: DefinitionReply.Damaged })
         {
             copy = await CreateAsync(pool);
@@ -89,7 +89,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         }
         // Two machines must not share the secrets of a TPM.
         var cloned = new GuestArchive(definition, archive.Firmware.Part(FirmwareState.Nvram)) { Settings = archive.Settings?.ForCopy() };
-        var copy = await FailoverOf(home).RunAsync(() => home.Steps.RestoreAsync(name, cloned.Format()));
+        var copy = (await FailoverOf(home).RunAsync(() => home.StepAsync(new DefinitionStep.Restore(name, cloned.Format())))).Guest!;
         original.Report(copy);
         return copy;
     }
@@ -110,7 +110,7 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
     {
         try
         {
-            await node.Steps.CheckVacancyAsync(name, $"{definition.Root}");
+            await node.StepAsync(new DefinitionStep.CheckVacancy(name, $"{definition.Root}"));
         }
         catch (Refusal taken) when (taken.Reason == UniqueNames.InUse)
         {

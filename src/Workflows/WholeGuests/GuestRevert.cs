@@ -34,7 +34,8 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         var archive = await PrepareAsync(await guest.ReadArchiveAsync(name), snapshot);
         await guest.ChangeDisksAsync(command, snapshot.Disks, new RevertDiskRequest(name, request.DropInternalSnapshots));
         await DropLostEntriesAsync(list, snapshot);
-        var after = await guest.Own.Steps.For(guest.Attempt).EndRollbackAsync($"{guest.Reply.Uuid}", archive.Format());
+        var end = new DefinitionStep.EndRollback($"{guest.Reply.Uuid}", archive.Format()) { Attempt = guest.Attempt };
+        var after = (await guest.Own.StepAsync(end))!;
         guest.Report(after);
         if (!snapshot.HasEntry)
         {
@@ -103,7 +104,7 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
     async Task<bool> ExistsAsync(DomainDisk drive)
     {
         var query = RegisteredSource.QueryFor($"{drive.Element}");
-        var answers = await DomainQuery.AskAsync(context.Connect, context.Domains.All, node => node.Steps.Direct.SourcesAsync(query));
+        var answers = await DomainQuery.AskAsync(context.Connect, context.Domains.All, node => node.OwnSourcesAsync(query));
         return answers.Any(answer => answer.Value is [_, ..] || DomainQuery.IsSilent(answer.Failure));
     }
 

@@ -53,7 +53,7 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
     public async Task<List<string>> FindGoneHostsAsync()
     {
         var fenced = (await Own.Service.HostsAsync()).Where(host => host.Fenced == true).Select(host => host.Name);
-        return [.. fenced.Union((await Own.Steps.RenewingAsync()).Gone)];
+        return [.. fenced.Union((await Own.Definitions.StepAsync(new DefinitionStep.Renewing(""))).Gone ?? [])];
     }
 
     public Task<RecordStepReply> StepAsync(RecordStep step) => Own.Definitions.StepAsync($"{Reply.Uuid}", step with { Attempt = attempt });
@@ -177,7 +177,7 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
     {
         try
         {
-            Report(await Own.Steps.DefineAsync($"{guest}"));
+            Report((await Own.StepAsync(new DefinitionStep.Define($"{guest}")))!);
         }
         catch (Refusal failed)
         {

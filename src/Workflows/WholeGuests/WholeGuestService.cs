@@ -49,7 +49,7 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         }
         var (_, warnings, failure) = (await PoolHosts.AskAsync(context.Connect, self, [host], async there =>
             (await there.RecordStepAsync(guest, new RecordStep.Read())).Record.IsDefinedHere
-                ? (await there.Steps.DefineAsync(guest)).Warnings : null))[0];
+                ? (await there.StepAsync(new DefinitionStep.Define(guest))).Guest!.Warnings : null))[0];
         return failure is null ? [.. (warnings ?? []).Select(warning => $"on '{host}', {warning}")]
             : [$"libvirt on '{host}' may keep the former definition until the guest's next start: {failure.Message}"];
     }
@@ -107,7 +107,7 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
         }
         if (!mayRun && !(isOwn && found.Record.IsDefinedHere))
         {
-            await found.Own.Steps.DefineAsync($"{found.Reply.Uuid}");
+            await found.Own.StepAsync(new DefinitionStep.Define($"{found.Reply.Uuid}"));
         }
         return null;
     }
