@@ -124,7 +124,7 @@ sealed class GuestOperations : IGuestOperations
             case RevertGuestRequest revert:
                 result = await new GuestRevert(context, guest, revert, command).RunAsync();
                 break;
-            default:
+            case HoldGuestRequest when guest.Attempt is not null:
                 await AwaitRestoreAsync(context, guest, request.Abandoned);
                 break;
         }
