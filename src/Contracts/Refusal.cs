@@ -36,6 +36,22 @@ public sealed class Refusal(RefusalCode code, string message) : Exception(messag
     /// <summary>The server does not know the route: it is not a gateway, or not even a node.</summary>
     public bool IsUnknownRoute { get; init; }
 
+    /// <param name="isExpected">Selects the refusals that count as no answer. By default, all do.</param>
+    /// <returns>Null if the request is refused.</returns>
+    internal static async Task<T?> OrNullAsync<T>(Func<Task<T>> ask, Func<Refusal, bool>? isExpected = null) where T : class?
+    {
+        try
+        {
+            return await ask();
+        }
+        catch (Refusal refused) when (isExpected?.Invoke(refused) != false)
+        {
+            return null;
+        }
+    }
+
+    internal static bool IsNotFound(Refusal refused) => refused.Code == RefusalCode.NotFound;
+
     public Refusal Because(string? reason) => new(Code, Message) { Reason = reason };
 
     public static Refusal Invalid(string message) => new(RefusalCode.Invalid, message);

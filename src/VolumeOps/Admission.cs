@@ -112,17 +112,8 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
     }
 
     /// <returns>Null for an unknown or ambiguous reference, which the handler reports in its own words.</returns>
-    async Task<VolumeInfo?> TryResolveAsync(string? reference)
-    {
-        try
-        {
-            return reference is null ? null : await pool.ResolveAsync(reference);
-        }
-        catch (Refusal unknown) when (unknown.Code is RefusalCode.NotFound or RefusalCode.Invalid or RefusalCode.Conflict)
-        {
-            return null;
-        }
-    }
+    async Task<VolumeInfo?> TryResolveAsync(string? reference) => reference is null ? null : await Refusal.OrNullAsync(
+        () => pool.ResolveAsync(reference), unknown => unknown.Code is RefusalCode.NotFound or RefusalCode.Invalid or RefusalCode.Conflict);
 
     /// <summary>Stores the names that could pass for a UUID prefix before they are lost. A named parent may go with its disk.</summary>
     async Task RememberNamesAsync(VolumeInfo? volume)

@@ -33,20 +33,9 @@ static class DomainTransfer
         {
             if (token is not null && isOver)
             {
-                await RevokeAsync(source, name);
+                // The grant expires anyway, and the transfer is over.
+                await Refusal.OrNullAsync(() => source.AskAsync(new RemoveGrantRequest(name, Mover)));
             }
-        }
-    }
-
-    static async Task RevokeAsync(IStoragePool source, string name)
-    {
-        try
-        {
-            await source.AskAsync(new RemoveGrantRequest(name, Mover));
-        }
-        catch (Refusal)
-        {
-            // The grant expires anyway, and the transfer is over.
         }
     }
 

@@ -70,17 +70,8 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
         }
     }
 
-    public async Task<TaskReply?> RecallAsync(RequestId departure)
-    {
-        try
-        {
-            return await (await LeaderAsync()).TaskAsync($"{departure}");
-        }
-        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public Task<TaskReply?> RecallAsync(RequestId departure) =>
+        Refusal.OrNullAsync(async () => await (await LeaderAsync()).TaskAsync($"{departure}"), Refusal.IsNotFound);
 
     async Task<bool> TransferAsync(string reference, bool stays, Func<ILeavingChain, Task> copy)
     {

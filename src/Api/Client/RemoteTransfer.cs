@@ -222,17 +222,7 @@ sealed class RemoteTransfer(
     }
 
     /// <returns>Null if the query fails.</returns>
-    static async Task<TaskReply?> FindAsync(NodeClient spm, string transfer)
-    {
-        try
-        {
-            return await spm.TaskAsync(transfer);
-        }
-        catch (Refusal)
-        {
-            return null;
-        }
-    }
+    static Task<TaskReply?> FindAsync(NodeClient spm, string transfer) => Refusal.OrNullAsync(() => spm.TaskAsync(transfer));
 
     async Task<NodeClient> LeaderAsync()
     {

@@ -55,17 +55,8 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
     }
 
     /// <returns>Null if a disk was not found.</returns>
-    public async Task<DomainXml?> TryRenderAsync(DomainXml portable)
-    {
-        try
-        {
-            return await RenderAsync(portable, null);
-        }
-        catch (Refusal missing) when (missing.Code == RefusalCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public Task<DomainXml?> TryRenderAsync(DomainXml portable) =>
+        Refusal.OrNullAsync(() => RenderAsync(portable, null), Refusal.IsNotFound);
 
     /// <summary>The pool's disks in a definition of either form, with the volumes of this domain that they name.</summary>
     public IEnumerable<UsedDiskReply> UsedBy(DomainXml domain, DiskMap map)

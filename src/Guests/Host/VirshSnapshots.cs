@@ -32,16 +32,7 @@ static class VirshSnapshots
         }
     }
 
-    static async Task<string?> CurrentAsync(Guid guest)
-    {
-        try
-        {
-            return (await Virsh.RunAsync("snapshot-current", $"{guest}", "--name")).TrimEnd('\n');
-        }
-        catch (Refusal)
-        {
-            // virsh fails if the domain has no current snapshot.
-            return null;
-        }
-    }
+    /// <summary>virsh fails if the domain has no current snapshot.</summary>
+    static async Task<string?> CurrentAsync(Guid guest) =>
+        (await Refusal.OrNullAsync(() => Virsh.RunAsync("snapshot-current", $"{guest}", "--name")))?.TrimEnd('\n');
 }

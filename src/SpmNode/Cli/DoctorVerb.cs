@@ -31,7 +31,7 @@ static class DoctorVerb
             {
                 findings.Add(File.Exists(file ?? NodeSettings.DefaultFile)
                     ? Finding.Wrong("settings", wrong.Message)
-                    : file is null && await AnswersAsync(node)
+                    : file is null && await Refusal.OrNullAsync(node.StatusAsync) is not null
                     ? new Finding(true, "settings", "no configuration file, so only the running node is checked, not this host")
                     : Finding.Wrong("settings",
                         "this host is not configured. 'spm init' creates a pool, 'spm join' adds this host to one"));
@@ -44,18 +44,5 @@ static class DoctorVerb
         // The checks have their own timeouts.
         return command.In(parsed =>
             parsed.GetValue(config) is null ? new DomainScope.Concurrent(Timeout.InfiniteTimeSpan) : DomainScope.Home);
-    }
-
-    static async Task<bool> AnswersAsync(NodeClient node)
-    {
-        try
-        {
-            await node.StatusAsync();
-            return true;
-        }
-        catch (Refusal)
-        {
-            return false;
-        }
     }
 }

@@ -127,17 +127,9 @@ static class SnapshotVerbs
             parsed.GetValue(disks) is [_, ..] ? DomainScope.Of(disks)(parsed) : DomainScope.Deferred;
     }
 
-    static async Task<bool> IsVolumeAsync(DiskCall call, string reference)
-    {
-        try
-        {
-            return await call.AskAsync(new GetVolumeRequest(reference)) is not null;
-        }
-        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound && !Guid.TryParse(reference, out _))
-        {
-            return false;
-        }
-    }
+    static async Task<bool> IsVolumeAsync(DiskCall call, string reference) => await Refusal.OrNullAsync(
+        () => call.AskAsync(new GetVolumeRequest(reference)), why => Refusal.IsNotFound(why) && !Guid.TryParse(reference, out _))
+        is not null;
 
     static Command List() => DiskCall.Define(
         new("list", "List the snapshots of a disk or a guest, newest first.") { disk, wholeGuest }, async (parsed, call) =>

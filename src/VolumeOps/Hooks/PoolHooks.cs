@@ -101,17 +101,8 @@ sealed class PoolHooks(IHooks? hooks, Func<VolumeReply, Task<string?>>? pathOf =
         await FindAsync(volume, reader) is null ? new HookedChange(verb, domain, volume, alias, null) : null;
 
     /// <returns>Null if no volume matches, or several do. The request itself reports that error.</returns>
-    static async Task<VolumeReply?> FindAsync(string reference, IStoragePool reader)
-    {
-        try
-        {
-            return await reader.AskAsync(new GetVolumeRequest(reference));
-        }
-        catch (Refusal unknown) when (unknown.Code is RefusalCode.NotFound or RefusalCode.Invalid)
-        {
-            return null;
-        }
-    }
+    static Task<VolumeReply?> FindAsync(string reference, IStoragePool reader) => Refusal.OrNullAsync(
+        () => reader.AskAsync(new GetVolumeRequest(reference)), unknown => unknown.Code is RefusalCode.NotFound or RefusalCode.Invalid);
 
     async Task<HookedChange> DescribeAsync(string verb, string domain, VolumeReply volume) =>
         new(verb, domain, volume.Volume, volume.Alias, pathOf is null ? null : await pathOf(volume));

@@ -23,7 +23,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
     /// <exception cref="Refusal">The disk's newest data are outside the pool.</exception>
     public async Task BeforeAsync(string? reference)
     {
-        if (reference is null || Find(reference) is not { } volume)
+        if (reference is null || ImpliedNames.Find(reference, work) is not { } volume)
         {
             return;
         }
@@ -35,7 +35,7 @@ sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
     /// <summary>Checks a chain's raw base, of which a guest may have written more than was recorded when it became a parent.</summary>
     public async Task BeforeBaseAsync(string reference)
     {
-        if (Find(reference) is { } volume
+        if (ImpliedNames.Find(reference, work) is { } volume
             && ImageChain.Of(volume, work.Find) is ImageChain.Whole { Volumes: [.., { Slot.Format: VolumeFormat.Raw } raw] })
         {
             await RecordAsync(raw);
@@ -91,17 +91,4 @@ sealed class ImageDrift(ImageWork work, IVolumeImager? imager = null)
 
     /// <remarks>Marked volumes and open operations are skipped, because they update the header and the slot in their own order.</remarks>
     VolumeSlot? Settled(VolumeInfo volume) => volume is { IsUsable: true, Mark: null } && !work.IsInUse(volume) ? volume.Slot : null;
-
-    VolumeInfo? Find(string reference)
-    {
-        try
-        {
-            return work.Find(reference);
-        }
-        catch (Refusal)
-        {
-            // The request reports an unknown volume itself, unless it repeats a request that removed the volume.
-            return null;
-        }
-    }
 }

@@ -1,8 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Backups;
 

@@ -1,6 +1,4 @@
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Backups;
 

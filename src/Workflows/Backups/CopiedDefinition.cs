@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Workflows.Backups;
 

@@ -1,5 +1,4 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.References;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;

@@ -1,5 +1,4 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Workflows.Backups;
 

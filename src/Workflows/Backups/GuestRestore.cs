@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Domains;
 

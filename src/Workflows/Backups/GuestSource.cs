@@ -4,9 +4,6 @@ using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Guests.Definitions;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Backups;
 

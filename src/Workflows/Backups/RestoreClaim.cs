@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Records;
-
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>H35: the claim of a restore in place. A node holds it as a task, until this command closes its request or dies.</summary>

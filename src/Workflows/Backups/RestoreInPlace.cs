@@ -1,6 +1,3 @@
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.Store;
-
 namespace OvirtSpm.Workflows.Backups;
 
 /// <summary><c>spm guest restore --in-place</c>: gives a stopped guest the disks, definition and firmware of a backup.</summary>

@@ -1,7 +1,6 @@
 using System.Text.Json;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Guests.Store;
 
 namespace OvirtSpm.Workflows.Backups;
 

@@ -1,6 +1,5 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.References;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;

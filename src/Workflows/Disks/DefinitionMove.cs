@@ -8,7 +8,8 @@ static class DefinitionMove
     public static async Task<VolumeReply?> TryRunAsync(ConnectNode connect, string from, string to, string reference)
     {
         await using var source = connect(from);
-        if (await GuestOfAsync(source, reference) is not { } guest)
+        // The move of a disk reports a refusal, or completes an interrupted move.
+        if (await Refusal.OrNullAsync(() => source.AskAsync(new GetVolumeRequest(reference))) is not { Guest: { } guest })
         {
             return null;
         }
@@ -47,18 +48,5 @@ static class DefinitionMove
         }
         await source.StepAsync(drop);
         return await target.AskAsync(new GetVolumeRequest(there.Volume));
-    }
-
-    static async Task<Guid?> GuestOfAsync(NodeClient source, string reference)
-    {
-        try
-        {
-            return (await source.AskAsync(new GetVolumeRequest(reference))).Guest;
-        }
-        catch (Refusal)
-        {
-            // The move of a disk reports this, or completes an interrupted move.
-            return null;
-        }
     }
 }

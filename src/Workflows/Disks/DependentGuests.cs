@@ -1,5 +1,4 @@
 using OvirtSpm.Api.Http;
-using OvirtSpm.Guests.Host;
 using OvirtSpm.LvmMetadata.Mapping;
 using OvirtSpm.Workflows.Domains;
 

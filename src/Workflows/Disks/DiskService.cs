@@ -149,7 +149,8 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         var name = request switch
         {
             CloneDiskRequest or CompactDiskRequest => (await DiskCatalog.FindAsync(own, request.Disk)).Alias,
-            MoveDiskRequest => await TryFindNameAsync(own, request.Disk),
+            // The disk of an interrupted move may have left already.
+            MoveDiskRequest => (await Refusal.OrNullAsync(() => own.AskAsync(new GetVolumeRequest(request.Disk))))?.Alias,
             _ => null,
         };
         var guest = request is GuestRequest whole ? await guests.CheckAsync(ForGuests(ContextOf(caller)), whole) : null;
@@ -190,19 +191,6 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         DeleteGuestSnapshotRequest asked => asked.Snapshot,
         _ => null,
     };
-
-    /// <summary>The disk of an interrupted move may have left already.</summary>
-    static async Task<string?> TryFindNameAsync(NodeClient own, string disk)
-    {
-        try
-        {
-            return (await own.AskAsync(new GetVolumeRequest(disk))).Alias;
-        }
-        catch (Refusal)
-        {
-            return null;
-        }
-    }
 
     async Task<object> WorkAsync(Caller caller, DiskRequest request, string id, IProgress<double> bar, CancellationToken stop)
     {

@@ -149,15 +149,6 @@ sealed class DiskSteps(WorkflowContext context, IStoragePool pool)
     /// R24: spends the id on a volume that does not exist, so that a late duplicate cannot delete a disk that takes the name. If the
     /// id was used before, the SPM answers with that outcome.
     /// </summary>
-    async Task<TaskReply?> DeletedBeforeAsync(DeleteDiskRequest asked)
-    {
-        try
-        {
-            return await AskSpmAsync(new DeleteVolumeRequest($"{RequestId.UuidOf(asked.Request!)}", asked.Request), waits: true);
-        }
-        catch (Refusal unknown) when (unknown.Code == RefusalCode.NotFound)
-        {
-            return null;
-        }
-    }
+    Task<TaskReply?> DeletedBeforeAsync(DeleteDiskRequest asked) => Refusal.OrNullAsync(
+        () => AskSpmAsync(new DeleteVolumeRequest($"{RequestId.UuidOf(asked.Request!)}", asked.Request), waits: true), Refusal.IsNotFound);
 }

@@ -67,28 +67,10 @@ sealed class RepeatedRequests(IStoragePool pool)
         _ => "delete",
     };
 
-    async Task<RememberReply?> RememberAsync(DiskRequest request, Guid? result)
-    {
-        try
-        {
-            return request.Request is { } id ? await pool.AskAsync(new RememberRequest(id, RequestDigest.Of(request), result)) : null;
-        }
-        catch (Refusal absent) when (absent.Reason is FailoverReasons.NoSpm or FailoverReasons.SpmLost)
-        {
-            // A guest's task waits for the next SPM, which refuses it if it has run before.
-            return null;
-        }
-    }
+    /// <summary>Without an SPM, a guest's task waits for the next one, which refuses it if it has run before.</summary>
+    async Task<RememberReply?> RememberAsync(DiskRequest request, Guid? result) => request.Request is not { } id ? null
+        : await Refusal.OrNullAsync(() => pool.AskAsync(new RememberRequest(id, RequestDigest.Of(request), result)),
+            absent => absent.Reason is FailoverReasons.NoSpm or FailoverReasons.SpmLost);
 
-    async Task<VolumeReply?> TopAsync(string disk)
-    {
-        try
-        {
-            return await DiskCatalog.FindAsync(pool, disk);
-        }
-        catch (Refusal gone) when (gone.Code == RefusalCode.NotFound)
-        {
-            return null;
-        }
-    }
+    Task<VolumeReply?> TopAsync(string disk) => Refusal.OrNullAsync(() => DiskCatalog.FindAsync(pool, disk), Refusal.IsNotFound);
 }

@@ -31,7 +31,7 @@ sealed class RunningGuest(WorkflowContext context, NodeClient node, TaskReply ta
         {
             return await stopped(false);
         }
-        if (await TryBeginAsync(node, work) is { } task)
+        if (await Refusal.OrNullAsync(() => node.BeginAsync(work), none => none.Reason == GuestWork.NoGuest) is { } task)
         {
             return await live(new RunningGuest(context, node, task));
         }
@@ -84,19 +84,6 @@ sealed class RunningGuest(WorkflowContext context, NodeClient node, TaskReply ta
         catch (Exception ended) when (ended is Refusal or WorkCancelledException)
         {
             // The first failure is the one to report. A task that cannot be reached gives up by itself.
-        }
-    }
-
-    /// <returns>Null if the host watches no guest with that disk.</returns>
-    static async Task<TaskReply?> TryBeginAsync(NodeClient node, GuestWork work)
-    {
-        try
-        {
-            return await node.BeginAsync(work);
-        }
-        catch (Refusal none) when (none.Reason == GuestWork.NoGuest)
-        {
-            return null;
         }
     }
 

@@ -25,17 +25,10 @@ static class GuestDomains
         return [.. answers.Where(answer => answer.Value is not null)];
     }
 
+    /// <summary>Local storage knows only running guests, and only an admin may list the others.</summary>
     static async Task<List<string>?> DefinedVolumesAsync(NodeClient node, string guest)
     {
-        try
-        {
-            var volumes = (await node.UsersAsync()).Where(user => user.Name == guest).SelectMany(WritableVolumesOf).ToList();
-            return volumes is [] ? null : volumes;
-        }
-        catch (Refusal)
-        {
-            // Local storage knows only running guests, and only an admin may list the others.
-            return null;
-        }
+        var users = await Refusal.OrNullAsync(() => node.UsersAsync()) ?? [];
+        return users.Where(user => user.Name == guest).SelectMany(WritableVolumesOf).ToList() is [_, ..] volumes ? volumes : null;
     }
 }

@@ -1,4 +1,3 @@
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Guests.Runs;
 

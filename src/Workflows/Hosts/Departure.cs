@@ -1,6 +1,4 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.Hosts;

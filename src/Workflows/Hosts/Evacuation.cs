@@ -1,4 +1,3 @@
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Workflows.Domains;
 

@@ -1,5 +1,3 @@
-using OvirtSpm.Guests.Host;
-
 namespace OvirtSpm.Workflows.Hosts;
 
 /// <summary>Runs virsh with the given arguments, and returns its output.</summary>

@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Host;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Imports;

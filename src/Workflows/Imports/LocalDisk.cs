@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.References;
 using OvirtSpm.LvmMetadata.Mapping;
 
 namespace OvirtSpm.Workflows.Imports;

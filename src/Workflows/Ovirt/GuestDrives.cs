@@ -2,7 +2,6 @@ using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Ovirt;
-using OvirtSpm.Guests.References;
 using static OvirtSpm.Workflows.Ovirt.Markup;
 
 namespace OvirtSpm.Workflows.Ovirt;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Xml.Linq;
-using OvirtSpm.Guests.Host;
 
 namespace OvirtSpm.Workflows.Ovirt;
 

@@ -1,9 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Formats.Foreign;
-using OvirtSpm.Guests.Host;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
 
 namespace OvirtSpm.Workflows.Ovirt;
 

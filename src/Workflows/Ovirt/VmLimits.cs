@@ -1,7 +1,6 @@
 using System.Xml.Linq;
 using OvirtSpm.Formats.Foreign;
 using OvirtSpm.Formats.Ovirt;
-using OvirtSpm.Guests.Records;
 
 namespace OvirtSpm.Workflows.Ovirt;
 

@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using OvirtSpm.Guests.Records;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 

@@ -1,7 +1,4 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.Records;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;

@@ -1,4 +1,3 @@
-using OvirtSpm.Guests.Records;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.Workflows.Disks;

@@ -1,6 +1,4 @@
 using OvirtSpm.DataPath.Disks;
-using OvirtSpm.Guests.References;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;

@@ -1,5 +1,4 @@
 using OvirtSpm.Guests.Runs;
-using OvirtSpm.Guests.Store;
 using OvirtSpm.Workflows.Disks;
 using OvirtSpm.Workflows.Domains;
 
@@ -33,17 +32,8 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
         new(context, (await context.Own!.Definitions.StepAsync(guest, new RecordStep.Read())).Record);
 
     /// <returns>Null if the guest is not registered.</returns>
-    public static async Task<WholeGuest?> TryReadAsync(WorkflowContext context, string guest)
-    {
-        try
-        {
-            return await ReadAsync(context, guest);
-        }
-        catch (Refusal unknown) when (unknown.Reason == GuestRequest.NotRegistered)
-        {
-            return null;
-        }
-    }
+    public static Task<WholeGuest?> TryReadAsync(WorkflowContext context, string guest) =>
+        Refusal.OrNullAsync(() => ReadAsync(context, guest), unknown => unknown.Reason == GuestRequest.NotRegistered);
 
     /// <returns>The guest's own host, if that is another one whose node may answer.</returns>
     public async Task<HostReply?> FindOtherHostAsync() => (Reply.Host ?? Own.Host) == Own.Host ? null

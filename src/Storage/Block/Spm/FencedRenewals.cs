@@ -68,16 +68,6 @@ sealed class FencedRenewals(SpmTerm term, Membership membership, AskForView? ask
         }
     }
 
-    static async Task<bool> SendAsync(AskForView ask, string url)
-    {
-        try
-        {
-            await ask(url, new DeviceViewRequest());
-            return true;
-        }
-        catch (Refusal)
-        {
-            return false;
-        }
-    }
+    static async Task<bool> SendAsync(AskForView ask, string url) =>
+        await Refusal.OrNullAsync(() => ask(url, new DeviceViewRequest())) is not null;
 }
