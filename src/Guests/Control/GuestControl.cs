@@ -6,25 +6,26 @@ sealed class GuestControl(
     GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
-        ServeAsync(guest, own => start.RunAsync(own, request),
+        locator.ServeAsync(guest, own => start.RunAsync(own, request),
             node => (request.NeedsAdmission ? node.For(new Caller(Role.Operator, "an operator")) : node).StartGuestAsync(guest, request));
 
     public async Task<bool> IsKnownAsync(string guest) => folder.Published.Contains(guest) || await store.FindAsync(guest) is not null
         || Guid.TryParse(guest, out var uuid) && LibvirtFiles.In(folder.Location, "*.xml").Exists(published => published.Uuid == uuid);
 
     public Task<HostLoadReply> LoadAsync(string? guest) =>
-        guest is null ? Task.FromResult(admission.Load()) : ServeAsync(guest, admission.LoadForAsync, node => node.LoadAsync(guest));
+        guest is null ? Task.FromResult(admission.Load())
+            : locator.ServeAsync(guest, admission.LoadForAsync, node => node.LoadAsync(guest));
 
     public async Task<DefinitionReply> StopAsync(string guest, StopGuestRequest request)
     {
         await doubles.RequireOneRecordAsync(guest.Trim());
-        return await ServeAsync(guest, own => shutdown.StopAsync(own, request), node => node.StopGuestAsync(guest, request));
+        return await locator.ServeAsync(guest, own => shutdown.StopAsync(own, request), node => node.StopGuestAsync(guest, request));
     }
 
     public async Task<DefinitionReply> SetAsync(string guest, GuestSettingsRequest request)
     {
         await doubles.RequireOneRecordAsync(guest.Trim());
-        return await ServeAsync(guest, own => settings.ChangeAsync(own, request), node => node.SetGuestAsync(guest, request));
+        return await locator.ServeAsync(guest, own => settings.ChangeAsync(own, request), node => node.SetGuestAsync(guest, request));
     }
 
     public async Task<DiscardMemoryReply> DiscardMemoryAsync(string guest)
@@ -33,7 +34,7 @@ sealed class GuestControl(
         if (await locator.FindAsync(guest) is not null)
         {
             await doubles.RequireOneRecordAsync(guest);
-            return await ServeAsync(guest, DiscardMemoryAsync, node => node.DiscardMemoryAsync(guest));
+            return await locator.ServeAsync(guest, DiscardMemoryAsync, node => node.DiscardMemoryAsync(guest));
         }
         // An operator has no rights to the host's other guests.
         var user = (await inventory.UsersAsync()).Find(one => one.Name == guest || $"{one.Uuid}" == guest) ?? throw Refusal.NotFound(
@@ -55,16 +56,5 @@ sealed class GuestControl(
         var notes = new GuestNotes();
         await memory.DiscardAsync(guest, notes);
         return new(guest.Name, notes.Warnings is [] ? null : notes.Warnings);
-    }
-
-    async Task<T> ServeAsync<T>(string guest, Func<RegisteredGuest, Task<T>> here, Func<NodeClient, Task<T>> there)
-    {
-        var found = await locator.FindAsync(guest.Trim()) ?? throw GuestLocator.NotRegistered(guest.Trim());
-        if (found.Own is { } own)
-        {
-            return await here(own);
-        }
-        await using var node = new NodeClient(found.Node!);
-        return await there(node);
     }
 }

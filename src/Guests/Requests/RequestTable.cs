@@ -42,13 +42,8 @@ sealed class RequestTable(GuestLocator locator, GuestDoubles doubles)
         {
             await doubles.RequireOneRecordAsync(guest);
         }
-        var found = await locator.FindAsync(guest) ?? throw GuestLocator.NotRegistered(guest);
-        if (found.Own is { } own)
-        {
-            return await recordSteps[step.GetType()](step, HeldBy(step.Attempt, own), new());
-        }
-        await using var node = new NodeClient(found.Node!);
-        return await node.RecordStepAsync(guest, step);
+        return await locator.ServeAsync(guest, own => recordSteps[step.GetType()](step, HeldBy(step.Attempt, own), new()),
+            node => node.RecordStepAsync(guest, step));
     }
 
     static RegisteredGuest HeldBy(Guid? attempt, RegisteredGuest guest)

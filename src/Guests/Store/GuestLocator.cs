@@ -17,6 +17,18 @@ sealed class GuestLocator(DefinitionStore store, OtherDomains others)
         $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests.")
         .Because(GuestRequest.NotRegistered);
 
+    /// <summary>Answers a request here if this domain has the guest, and otherwise has the node of its domain answer.</summary>
+    public async Task<T> ServeAsync<T>(string guest, Func<RegisteredGuest, Task<T>> here, Func<NodeClient, Task<T>> there)
+    {
+        var found = await FindAsync(guest.Trim()) ?? throw NotRegistered(guest.Trim());
+        if (found.Own is { } own)
+        {
+            return await here(own);
+        }
+        await using var node = new NodeClient(found.Node!);
+        return await there(node);
+    }
+
     /// <param name="isDirect">Search only this domain.</param>
     public async Task<GuestLocation?> FindAsync(string guest, bool isDirect = false)
     {
