@@ -133,13 +133,7 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
     async Task RememberNameAsync(string name)
     {
         using var turn = await remembering.EnterAsync();
-        try
-        {
-            await pool.AskAsync(new SpaceRequest { FormerName = name });
-        }
-        catch (Refusal full) when (full.Code == RefusalCode.NoSpace)
-        {
-            // A deletion must work in a full domain.
-        }
+        // A deletion must work in a full domain.
+        await Refusal.OrNullAsync(() => pool.AskAsync(new SpaceRequest { FormerName = name }), full => full.Code == RefusalCode.NoSpace);
     }
 }

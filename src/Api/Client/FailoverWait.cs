@@ -139,15 +139,8 @@ sealed class FailoverWait(IReadOnlyList<IStoragePool> pools, IProgress<double>? 
 
     async Task<List<DomainReply>> QuickDomainsAsync()
     {
-        try
-        {
-            var domains = await Task.WhenAll(pools.Select(pool => pool.AskAsync(new GetDomainRequest())));
-            return [.. domains.Where(domain => WaitsInAnyPool || domain.Space.Takeover == "quick")];
-        }
-        catch (Refusal)
-        {
-            // The operation's own error is the more useful one.
-            return [];
-        }
+        // If this fails, the operation's own error is the more useful one.
+        var domains = await Refusal.OrNullAsync(() => Task.WhenAll(pools.Select(pool => pool.AskAsync(new GetDomainRequest()))));
+        return [.. (domains ?? []).Where(domain => WaitsInAnyPool || domain.Space.Takeover == "quick")];
     }
 }

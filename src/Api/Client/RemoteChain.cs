@@ -19,16 +19,10 @@ sealed class RemoteChain(NodeClient spm, string id, long extentBytes, IReadOnlyL
     /// <param name="memory">The caller must keep it until the copy has ended.</param>
     public async Task OfferAsync(ISharedMemory memory)
     {
-        try
+        // If the departure itself has failed, the first read over HTTP reports that.
+        if (await Refusal.OrNullAsync(() => spm.ShareMemoryAsync(id, memory.Address)) is { IsShared: true })
         {
-            if ((await spm.ShareMemoryAsync(id, memory.Address)).IsShared)
-            {
-                Buffers = memory.Memory[..CopyPipeline.BufferBytes];
-            }
-        }
-        catch (Refusal)
-        {
-            // If the departure itself has failed, the first read over HTTP reports that.
+            Buffers = memory.Memory[..CopyPipeline.BufferBytes];
         }
     }
 

@@ -183,14 +183,8 @@ sealed class RemoteMoveSource : IMoveSource, IAsyncDisposable
             {
                 return;
             }
-            try
-            {
-                await spm.TransferAsync(id);
-            }
-            catch (Refusal)
-            {
-                // The next read or the finish request reports the error.
-            }
+            // The next read or the finish request reports a refusal.
+            await Refusal.OrNullAsync(() => spm.TransferAsync(id));
         }
     }
 

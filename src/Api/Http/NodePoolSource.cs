@@ -19,18 +19,8 @@ sealed class NodePoolSource(INodeService node, IOtherHosts? others, IDiskService
     public async Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync() =>
         node.Definitions is { } records ? await records.ShowAsync() : [];
 
-    public async Task<HostLoadReply?> LoadAsync(HostReply? host)
-    {
-        try
-        {
-            var load = host is null ? node.GuestControl?.LoadAsync(null) : others?.LoadAsync(host.Url!);
-            return load is null ? null : await load;
-        }
-        catch (Refusal)
-        {
-            return null;
-        }
-    }
+    public Task<HostLoadReply?> LoadAsync(HostReply? host) => Refusal.OrNullAsync(async () =>
+        (host is null ? node.GuestControl?.LoadAsync(null) : others?.LoadAsync(host.Url!)) is { } load ? await load : null);
 
     public HostReport Own()
     {

@@ -18,14 +18,8 @@ static class Warmup
         _ = JsonSerializer.Deserialize<ExtendVolumeReply>(JsonSerializer.Serialize(reply, WireJson.Options), WireJson.Options);
         // Use a long timeout. If the client disconnected early, the node could not identify it, and would log a denial in the event log.
         await using var self = new NodeClient(url, TimeSpan.FromMinutes(2));
-        try
-        {
-            // Use the form of request that a host sends for its guest.
-            await self.AskAsync(new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" });
-        }
-        catch (Refusal)
-        {
-            // Expected: the volume does not exist, or there is no SPM yet.
-        }
+        // Use the form of request that a host sends for its guest. It is refused: the volume does not exist, or there is no SPM yet.
+        var extend = new ExtendVolumeRequest(SizeBytes: 1, HostId: 1, Generation: 1, Epoch: null) { Volume = $"{Guid.Empty}" };
+        await Refusal.OrNullAsync(() => self.AskAsync(extend));
     }
 }

@@ -53,33 +53,15 @@ static class FenceCheck
     }
 
     /// <summary>A host that has just been switched off is still listed as live, so its machine must answer too.</summary>
-    static async Task<bool> RunsAsync(NodeClient node, string name)
-    {
-        try
-        {
-            return (await node.HostsAsync()).FirstOrDefault(host => host.Name == name) is { State: "live", Url: [_, ..] url }
-                && await MachineProbe.ProbeAsync(url) == HostSign.Answers;
-        }
-        catch (Refusal)
-        {
-            // PoolCheck reports an unreachable node.
-            return false;
-        }
-    }
+    static async Task<bool> RunsAsync(NodeClient node, string name) =>
+        (await Refusal.OrNullAsync(node.HostsAsync))?.FirstOrDefault(host => host.Name == name) is { State: "live", Url: [_, ..] url }
+        && await MachineProbe.ProbeAsync(url) == HostSign.Answers;
 
-    static async Task<IEnumerable<string>> OtherHostsAsync(NodeClient node)
+    /// <summary><see cref="PoolCheck"/> reports an unreachable node.</summary>
+    static async Task<IEnumerable<string>> OtherHostsAsync(NodeClient node) => await Refusal.OrNullAsync(async () =>
     {
-        try
-        {
-            var own = (await node.StatusAsync()).HostId;
-            return (await node.HostsAsync())
-                .Where(host => host is { Kind: "node", State: not "free", Url.Length: > 0 } && host.HostId != own)
-                .Select(host => host.Name);
-        }
-        catch (Refusal)
-        {
-            // PoolCheck reports an unreachable node.
-            return [];
-        }
-    }
+        var own = (await node.StatusAsync()).HostId;
+        return (await node.HostsAsync()).Where(host => host is { Kind: "node", State: not "free", Url.Length: > 0 } && host.HostId != own)
+            .Select(host => host.Name);
+    }) ?? [];
 }

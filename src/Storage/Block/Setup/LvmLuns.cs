@@ -8,17 +8,8 @@ static class LvmLuns
 {
     /// <param name="devices">Paths of block devices, which may still be empty.</param>
     /// <returns>Null where no lvm2 is installed that could open them.</returns>
-    public static async Task<HostPlan?> PlanAsync(string[] devices, int? sectorSize)
-    {
-        try
-        {
-            return HostSetup.Plan(new LvmFolder("/").Read(), await InspectAsync(devices, sectorSize));
-        }
-        catch (Refusal absent) when (absent.Code == RefusalCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public static Task<HostPlan?> PlanAsync(string[] devices, int? sectorSize) => Refusal.OrNullAsync(
+        async () => HostSetup.Plan(new LvmFolder("/").Read(), await InspectAsync(devices, sectorSize)), Refusal.IsNotFound);
 
     /// <remarks>
     /// Accepts only devices of a storage domain and disks without an LVM label: hiding any other PV could keep the host from booting.
