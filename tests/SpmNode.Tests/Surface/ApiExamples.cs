@@ -104,7 +104,7 @@ static class ApiExamples
         "task" or "transfer" or "request" => (Value("request id"), Request),
         "name" => (null, path.Contains("guests", StringComparison.Ordinal) ? "vm1" : "prometheus"),
         "ranges" => (null, "0-2047,8192-10239"),
-        "channel" => (null, Template),
+        "channel" or "attempt" => (null, Template),
         "offset" => (null, 0),
         "snapshot" => (null, "monday"),
         "since" => (null, "2026-02-01T00:00:00Z"),
