@@ -97,8 +97,11 @@ sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
             }
             catch (Refusal gone) when (gone.Reason == AttachRequest.HostDead && owner != TaskOwner.Spm)
             {
-                throw Refusal.Unknown($"task {Reply.Task} has ended with its host, '{gone.Host}'. The pool completes the operation or "
-                    + "rolls it back once that host's disks are released. 'spm disk list' shows the outcome.");
+                var advice = Reply.Kind.StartsWith("guest-", StringComparison.Ordinal)
+                    ? "Repeat the command to complete it. 'spm guest list' shows the guest's state"
+                    : "The pool completes the operation or rolls it back once that host's disks are released. 'spm disk list' shows "
+                        + "the outcome";
+                throw Refusal.Unknown($"task {Reply.Task} has ended with its host, '{gone.Host}'. {advice}.");
             }
             catch (Refusal silent) when (silent.Code is RefusalCode.Unavailable or RefusalCode.NotLeader
                 && clock.GetElapsedTime(repliedAt) < SilenceLimit)

@@ -30,15 +30,18 @@ static class DefinitionRoutes
         async Task<DefinitionStepReply> RunAsync(DefinitionStep step, HttpRequest http)
         {
             var (definitions, caller) = (Definitions(), DiskRoutes.Who(http));
-            if (step is DefinitionStep.Unregister { Force: false } && wholeGuests is not null)
+            await (step switch
             {
-                await wholeGuests.PrepareUnregisterAsync(caller, step.Guest);
-            }
+                _ when wholeGuests is null => Task.CompletedTask,
+                DefinitionStep.Unregister unregister => wholeGuests.PrepareUnregisterAsync(caller, step.Guest, unregister.Force),
+                DefinitionStep.Register { Xml: not null, Direct: false } or DefinitionStep.BeginRollback { Direct: false } =>
+                    wholeGuests.FetchEditsAsync(caller, step.Guest),
+                _ => Task.CompletedTask,
+            });
             if (step is not DefinitionStep.Register { Xml: not null, Direct: false } || wholeGuests is null)
             {
                 return await definitions.StepAsync(step);
             }
-            await wholeGuests.FetchEditsAsync(caller, step.Guest);
             var guest = (await definitions.StepAsync(step)).Guest!;
             var warnings = await wholeGuests.PushRevisionAsync(caller, $"{guest.Uuid}");
             return new(warnings is [] ? guest : guest with { Warnings = [.. guest.Warnings ?? [], .. warnings] });

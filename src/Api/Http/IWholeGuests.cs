@@ -17,7 +17,8 @@ interface IWholeGuests
     Task<IReadOnlyList<string>> PushRevisionAsync(Caller caller, string guest);
 
     /// <summary>Refuses a guest that an operation has claimed, and drops the entries of the snapshots that no disk has any more.</summary>
-    Task PrepareUnregisterAsync(Caller caller, string guest);
+    /// <param name="force">Only an operation that is known to be running is an obstacle.</param>
+    Task PrepareUnregisterAsync(Caller caller, string guest, bool force);
 
     /// <summary>Sends a change of a guest's drives to the guest's own host.</summary>
     /// <returns>Null if this host is to make the change.</returns>

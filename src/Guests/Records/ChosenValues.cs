@@ -49,11 +49,11 @@ static class ChosenValues
     static void AddMacs(List<XElement> cards, List<XElement> earlier)
     {
         var unused = earlier.FindAll(one => MacOf(one) is { } mac && !cards.Exists(card => MacOf(card) == mac));
-        foreach (var needsSameNetwork in new[] { true, false })
+        foreach (var likeness in new Func<XElement, string>[] { card => $"{NetworkOf(card)} {card.Element("model")}", NetworkOf, _ => "" })
         {
             foreach (var card in cards.Where(card => card.Element("mac") is null))
             {
-                if (unused.Find(one => !needsSameNetwork || NetworkOf(one) == NetworkOf(card)) is { } former)
+                if (unused.Find(one => likeness(one) == likeness(card)) is { } former)
                 {
                     card.AddFirst(new XElement(former.Element("mac")!));
                     unused.Remove(former);

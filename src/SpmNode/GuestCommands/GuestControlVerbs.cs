@@ -12,7 +12,8 @@ static class GuestControlVerbs
         var force = new Option<bool>("--force") { Description = "cut the guest's power, instead of pressing its power button" };
         var command = DefinitionVerbs.Verb(
             "stop", "Shut a registered guest down, on whichever host it runs. It stays off until it is started again.",
-            (node, guest, parsed) => node.StopGuestAsync(guest, new(parsed.GetValue(force))), guest => $"is {guest.State}");
+            (node, guest, parsed) => node.StopGuestAsync(guest, new(parsed.GetValue(force))),
+            guest => guest.State == DefinitionReply.Moving ? "is off, and still blocked" : $"is {guest.State}");
         command.Options.Insert(0, force);
         return command;
     }

@@ -56,7 +56,7 @@ sealed class ClaimTaking(WorkflowContext context, GuestClaim wanted)
             // The node of a restore notices only after a moment that its command was killed.
             var wait = TimeSpan.FromSeconds(rival.Kind == DiskRunner.SequenceOf(new HoldGuestRequest(rival.Attempt)) ? 2 : 0);
             var (_, task, failure) = (await PoolHosts.AskAsync(context.Connect, url, [rival.Host], node => node.TaskAsync(id, wait)))[0];
-            if (failure is null or { Code: RefusalCode.NotFound })
+            if (failure is null or { Code: RefusalCode.NotFound } or { Reason: FailoverReasons.NodeDown })
             {
                 return task is { HasEnded: false } ? task : null;
             }

@@ -54,17 +54,19 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
             : [$"libvirt on '{host}' may keep the former definition until the guest's next start: {failure.Message}"];
     }
 
-    public async Task PrepareUnregisterAsync(Caller caller, string guest)
+    public async Task PrepareUnregisterAsync(Caller caller, string guest, bool force)
     {
         var context = ContextOf(caller);
-        if (await WholeGuest.TryReadAsync(context, guest) is not { } found)
+        var reading = force ? Refusal.OrNullAsync(() => WholeGuest.ReadAsync(context, guest)) : WholeGuest.TryReadAsync(context, guest);
+        if (await reading is not { } found)
         {
             return;
         }
-        await new ClaimTaking(context, new("", Guid.Empty, "", "", "", Task: "")).FindEqualAsync(found, isRunning: false);
+        var taking = new ClaimTaking(context, new("", Guid.Empty, "", "", "", Task: ""));
+        await Refusal.OrNullAsync(() => taking.FindEqualAsync(found, isRunning: false), why => force && why.Code != RefusalCode.Conflict);
         try
         {
-            await new GuestSnapshots(context, found).DropLostAsync();
+            await (force ? Task.CompletedTask : new GuestSnapshots(context, found).DropLostAsync());
         }
         catch (Refusal refused)
         {

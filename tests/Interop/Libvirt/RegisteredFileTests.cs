@@ -30,7 +30,7 @@ public sealed class RegisteredFileTests
 
         var card = await b.DoAsync("""virsh dumpxml app | sed -n "/<interface type='user'/,/<.interface>/p" """);
         await WriteAsync("<interface type='udp'><source address='127.0.0.1' port='1'><local address='127.0.0.1' port='2'/></source>"
-            + "<model type='e1000'/></interface>");
+            + "<model type='e1000'/></interface><interface type='user'><model type='e1000'/></interface>");
         Assert.Contains(card, await b.DoAsync($"spm guest register app --file {file} >/dev/null; virsh dumpxml app"));
     }
 }

@@ -54,6 +54,19 @@ public sealed class TaskWatchTests
     }
 
     [Theory]
+    [InlineData("guest-revert", "Repeat the command")]
+    [InlineData("snapshot", "The pool completes the operation")]
+    public async Task A_task_that_has_ended_with_its_host_says_who_completes_it(string kind, string advice)
+    {
+        using var node = Answering(new ErrorReply("dead.", nameof(RefusalCode.Unavailable), AttachRequest.HostDead, "hostb"));
+        var watch = new TaskWatch(node, InState(OfSequence, "running") with { Kind = kind }, TimeProvider.System);
+
+        var refusal = await Assert.ThrowsAsync<Refusal>(() => watch.FollowAsync(null, CancellationToken.None));
+
+        Assert.Contains(advice, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("copy", "It is safe to retry.")]
     [InlineData("move", "It is safe to retry in a minute, when the source domain has released the disk.")]
     public async Task A_task_that_was_lost_with_its_SPM_says_when_to_retry(string kind, string advice)

@@ -183,13 +183,15 @@ public sealed class TwoOperatorTests : IAsyncLifetime
         Assert.Contains("was started or changed meanwhile", run.Failure?.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task H35_a_guest_is_not_unregistered_during_an_operation()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task H35_a_guest_is_not_unregistered_during_an_operation(bool force)
     {
         await BeginAsync(new SnapshotGuestRequest("one"), until: Change);
         await using var node = new NodeClient(hosts.Third.Url);
 
-        var refused = await Assert.ThrowsAsync<Refusal>(() => node.UnregisterGuestAsync("vm", force: false));
+        var refused = await Assert.ThrowsAsync<Refusal>(() => node.UnregisterGuestAsync("vm", force));
 
         Assert.Contains("'spm snapshot create --guest vm --name one' is running on 'host2'", refused.Message, StringComparison.Ordinal);
     }
