@@ -12,9 +12,6 @@ public static class FailoverReasons
     /// <summary>The SPM stopped responding or lost its role. The request may have taken effect.</summary>
     public const string SpmLost = "SPM_LOST";
 
-    /// <summary>The gateway of a host answers, but the node of the domain is not running there.</summary>
-    public const string NodeDown = "NODE_DOWN";
-
     /// <summary>R24: the next SPM has rolled the request back. Another attempt needs a new request id.</summary>
     public const string RolledBack = "ROLLED_BACK";
 }

@@ -85,15 +85,10 @@ sealed class NodeLinks : IDisposable
         {
             throw bad;
         }
-        catch (HttpRequestException failed)
+        catch (HttpRequestException)
         {
-            // A node that is only busy has a socket that listens.
-            var isDown = failed.InnerException is SocketException
-            {
-                SocketErrorCode: SocketError.ConnectionRefused or SocketError.AddressNotAvailable,
-            };
             throw Refusal.Unavailable($"the node of domain '{domain.Name}' is not running. See "
-                + $"'systemctl status {Shell.Word(domain.Unit)}'.").Because(isDown ? FailoverReasons.NodeDown : null);
+                + $"'systemctl status {Shell.Word(domain.Unit)}'.");
         }
     }
 }

@@ -56,7 +56,7 @@ sealed class ClaimTaking(WorkflowContext context, GuestClaim wanted)
             // The node of a restore notices only after a moment that its command was killed.
             var wait = TimeSpan.FromSeconds(rival.Kind == DiskRunner.SequenceOf(new HoldGuestRequest(rival.Attempt)) ? 2 : 0);
             var (_, task, failure) = (await PoolHosts.AskAsync(context.Connect, url, [rival.Host], node => node.TaskAsync(id, wait)))[0];
-            if (failure is null or { Code: RefusalCode.NotFound } or { Reason: FailoverReasons.NodeDown })
+            if (failure is null or { Code: RefusalCode.NotFound })
             {
                 return task is { HasEnded: false } ? task : null;
             }
@@ -71,7 +71,7 @@ sealed class ClaimTaking(WorkflowContext context, GuestClaim wanted)
             return null;
         }
         throw Refusal.Unavailable($"guest '{guest.Name}' was not changed, because '{rival.Command}' may still be running on "
-            + $"'{rival.Host}', which does not answer. Repeat the command there, or once it answers. {Advice.ReleaseHost(rival.Host)}.");
+            + $"'{rival.Host}', whose node does not answer. Start that node, and repeat the command. {Advice.ReleaseHost(rival.Host)}.");
     }
 
     /// <returns>Null if this host has no running node of that domain.</returns>
