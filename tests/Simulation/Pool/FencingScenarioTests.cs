@@ -65,6 +65,19 @@ public sealed class FencingScenarioTests
     }
 
     [Fact]
+    public void R39_an_attempt_that_is_running_is_not_reported_as_failed()
+    {
+        (world.Agent, world.AgentHangsFor) = (AgentBehavior.LeavesOff, victim.Id);
+        LoseVictim();
+        spm.Post(() => _ = FenceAsync(spm, victim));
+
+        world.RunFor(Seconds(30));
+
+        Assert.Equal(["off"], world.AgentActions);
+        Assert.DoesNotContain(spm.Pool!.Warnings, warning => warning.Text.Contains("has not succeeded", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void R39_a_controller_that_does_not_answer_uses_up_no_attempt()
     {
         world.Agent = AgentBehavior.Unreachable;

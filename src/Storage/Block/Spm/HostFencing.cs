@@ -20,10 +20,14 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     /// <summary>The generation of each host id for which no fence level answered at the last try. Such a try is not an attempt.</summary>
     readonly ConcurrentDictionary<int, ulong> unreachable = [];
 
+    /// <summary>The host ids on which an attempt is running. It is recorded before it can have failed.</summary>
+    readonly ConcurrentDictionary<int, bool> running = [];
+
     TimeSpan Now => clock.GetElapsedTime(0);
 
     public IEnumerable<string> Warnings =>
         from tried in Failures
+        where tried.Count != 1 || !running.ContainsKey(tried.Host)
         where membership.Keeper?.Hosts.Find(tried.Host) is { State: not HostState.Free } seen && seen.Generation == tried.Generation
         select $"fencing of {KnownHost.Label(tried.Host, membership.RecordOf(tried.Host, tried.Generation)?.Name)} has not succeeded"
             + $"{(tried.Count >= FenceAttempts.Limit ? ", and is not repeated automatically" : " yet")}. {Advice(tried.Host)}";
@@ -216,6 +220,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence, HostSwitch found)
     {
         FenceHostReply reply;
+        running[host.Id] = true;
         try
         {
             reply = await PowerCycleAsync(host, fence, found);
@@ -225,6 +230,10 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             failedAt[host.Id] = Now;
             NoteFailure(host, failed.Message);
             throw;
+        }
+        finally
+        {
+            running.TryRemove(host.Id, out _);
         }
         string?[] told = [$"{host} was fenced; volumes released: {reply.Volumes}", reply.Problem, found.Detour];
         counters.Fenced(true, string.Join(". ", told.OfType<string>()));
