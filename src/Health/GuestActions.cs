@@ -7,10 +7,11 @@ sealed class GuestActions(PoolState pool)
     readonly List<TaskReply> tasks = [.. pool.Reports.SelectMany(report => report.Tasks).Where(task => !task.HasEnded)];
 
     public DefinitionReply AddTo(VerdictReply verdict, DefinitionReply guest) =>
-        guest with { Verdict = verdict with { Actions = pool.IsLocal ? [] : Of(guest, verdict.State) } };
+        guest with { Verdict = verdict with { Actions = pool.IsLocal ? [] : Of(guest, verdict) } };
 
-    List<ActionReply> Of(DefinitionReply guest, string state)
+    List<ActionReply> Of(DefinitionReply guest, VerdictReply verdict)
     {
+        var (state, stuck) = (verdict.State, verdict.Actions?.FirstOrDefault(action => action.Name == "start")?.WhyNot);
         var isActive = state is GuestStates.Starting or GuestStates.Running or GuestStates.Paused or GuestStates.Panicked
             or GuestStates.Stopping or GuestStates.Restarting || guest is { State: DefinitionReply.Running } or { Unregistered: true };
         var tops = guest.Disks.Select(disk => pool.Disks?.Find(disk)).OfType<VolumeReply>().ToList();
@@ -24,7 +25,7 @@ sealed class GuestActions(PoolState pool)
         List<ActionReply> actions = [];
         if (unregistered is null && (!isActive || state is GuestStates.Paused or GuestStates.Stopping))
         {
-            actions.Add(new("start", blocked ?? held));
+            actions.Add(new("start", blocked ?? held ?? stuck));
         }
         if (isActive || guest.Wanted != DefinitionReply.Stopped)
         {

@@ -38,6 +38,19 @@ static class GuestVerdict
         return guests;
     }
 
+    /// <summary>A guest whose disks are all in other domains than its record is watched only there.</summary>
+    /// <param name="rows">The guests of all domains.</param>
+    public static DefinitionReply AcrossDomains(DefinitionReply guest, IEnumerable<DefinitionReply> rows)
+    {
+        var halted = rows.FirstOrDefault(row => row.Unregistered == true && (row.Name, row.Host) == (guest.Name, guest.Host)
+            && row.Verdict?.State is GuestStates.Paused or GuestStates.Panicked or GuestStates.Interrupted);
+        if (guest.Verdict is not { State: GuestStates.Running } own || halted is null)
+        {
+            return guest;
+        }
+        return guest with { Verdict = halted.Verdict! with { Actions = own.Actions } };
+    }
+
     /// <param name="status">QEMU's run state.</param>
     /// <returns>Null unless a guest stays in this state until somebody acts, although no user has asked for it.</returns>
     public static string? WhyHalted(string status) => status switch
@@ -101,7 +114,8 @@ static class GuestVerdict
         var warnings = watch.Report.Warnings.Where(warning => warning.Guest == guest.Name).ToList();
         if (warnings.Find(warning => warning.State is not null && warning.HostId == status.HostId) is { } silent)
         {
-            return new(silent.State!, silent.Level == WarningReply.Bad ? Severity.Critical : Severity.Warning, silent.Cause);
+            return silent.State == GuestStates.Paused ? Held(silent.State, silent.Cause)
+                : new(silent.State!, silent.Level == WarningReply.Bad ? Severity.Critical : Severity.Warning, silent.Cause);
         }
         if (guest.State == GuestReply.NotConnected)
         {
@@ -117,13 +131,13 @@ static class GuestVerdict
         var why = pool.Names.Apply(string.Concat(causes.Prepend(guest.Why).OfType<string>().Distinct().Select(cause => $": {cause}")));
         if (guest.StorageError || guest.Disks.Any(disk => disk.State == "failed"))
         {
-            return new(state, Severity.Critical, $"its storage has failed{why}");
+            return Held(state, $"its storage has failed{why}");
         }
         // A disk leaves the state 'refused' while its extend is retried, but its writes keep waiting.
         var isHeld = status.Active.Any(active => active.HeldWrites > 0 && watch.Volumes.Contains(active.Volume));
         if (isHeld || guest.Disks.Any(disk => disk.State is "refused" or "paused"))
         {
-            return new(state, Severity.Critical, $"it waits for space{why}");
+            return Held(state, $"it waits for space{why}");
         }
         if (state == GuestStates.Running)
         {
@@ -132,6 +146,10 @@ static class GuestVerdict
         var severity = warnings.Exists(warning => warning.Code == ProblemCode.GuestPaused) ? Severity.Critical : Severity.Note;
         return new(state, severity, guest.State == "paused" ? guest.Why : WhyHalted(guest.State) ?? $"QEMU reports '{guest.State}'");
     }
+
+    /// <summary>A start would not resume such a guest.</summary>
+    static VerdictReply Held(string state, string? why) =>
+        new(state, Severity.Critical, why) { Actions = [new("start", $"It cannot be resumed: {why}.")] };
 
     static VerdictReply NotWatched(Watch watch) =>
         new(GuestStates.Unknown, Severity.Unknown, $"its QEMU does not answer: {watch.Guest.Why ?? GuestReply.NotConnected}");

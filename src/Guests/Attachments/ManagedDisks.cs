@@ -15,7 +15,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
     readonly ExpiringAttachments expiring = new(disks);
     readonly AttachedSizes sizes = new(disks);
     readonly LowerLayerWrites lowerLayers = new(disks.Host, disks.HasTask);
-    readonly ConcurrentDictionary<string, (Task Running, string? Trouble)> work = [];
+    readonly ConcurrentDictionary<string, (Task Running, WarningReply? Trouble)> work = [];
 
     public IEnumerable<WarningReply> Warnings =>
     [
@@ -32,7 +32,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         .. disks.TaskWarnings,
         .. host.Links.Warnings,
         .. host.Thaws.Warnings,
-        .. work.Values.Select(one => one.Trouble).OfType<string>().Select(trouble => new WarningReply(WarningReply.Bad, trouble)),
+        .. work.Values.Select(one => one.Trouble).OfType<WarningReply>(),
     ];
 
     public async Task<AttachmentReply> AttachAsync(string disk, AttachRequest request)
@@ -137,7 +137,7 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
                 }
                 else if (one is { State: AttachmentState.Incoming, HasEnded: false })
                 {
-                    Start($"in {one.Guest}", $"{one.User} is waiting for its disks", () => incoming.FollowAsync(one.Guest));
+                    Start($"in {one.Guest}", $"{one.User} is waiting for its disks", () => incoming.FollowAsync(one.Guest), one.GuestName);
                 }
             }
             foreach (var (volume, follow) in sizes.Changed())
@@ -172,7 +172,8 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
         : null;
 
     /// <summary>Runs a job unless it is running already. A job that fails is started again while its cause lasts.</summary>
-    void Start(string key, string what, Func<Task> job)
+    /// <param name="waiting">The guest that makes no progress while the job fails.</param>
+    void Start(string key, string what, Func<Task> job, string? waiting = null)
     {
         var before = work.GetValueOrDefault(key);
         if (before.Running is not { IsCompleted: false })
@@ -193,8 +194,10 @@ sealed class ManagedDisks(AttachmentService disks) : IAttachments
             {
                 Defects.Note(failed, "maintaining an attachment");
                 var trouble = $"{what}: {failed.Message.TrimEnd('.')}";
-                work[key] = (turn.Task, trouble);
-                if (trouble != before.Trouble && !host.Ending.IsCancellationRequested)
+                var warning = new WarningReply(WarningReply.Bad, trouble);
+                work[key] = (turn.Task, waiting is null ? warning
+                    : warning with { Guest = waiting, State = GuestStates.Paused, HostId = host.Id, Cause = "it waits for its disks" });
+                if (trouble != before.Trouble?.Text && !host.Ending.IsCancellationRequested)
                 {
                     host.Log.Warn(trouble);
                 }

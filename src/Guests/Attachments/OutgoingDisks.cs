@@ -155,7 +155,8 @@ sealed class OutgoingDisks(AttachmentService disks)
         if (phase != MigrationPhase.Switching && !(hasExited && isDestination))
         {
             throw hasExited || phase is MigrationPhase.None or MigrationPhase.Arrived ? StaysHere
-                : Refusal.Unavailable($"{writer.User} has not been paused for the switchover on the source host.");
+                : Refusal.Unavailable($"{writer.User} has not been paused for the switchover on the source host. If 'virsh list' fails "
+                    + "or hangs there, run 'systemctl restart libvirtd'.");
         }
     }
 

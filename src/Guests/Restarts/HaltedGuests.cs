@@ -79,11 +79,18 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
         }
         if (state.Connected && GuestVerdict.WhyHalted(state.RunStatus) is { } why)
         {
-            return new(WarningReply.Bad, $"guest '{name}' makes no progress, because {why}. {RemedyOf(name, uuid, state.RunStatus)}")
+            var isStale = uuid is not null && sources.OwnUse(uuid.Value)?.Hold == DiskUseReply.Superseded;
+            var remedy = RemedyOf(name, uuid, mayResume: state.RunStatus is "migrating" or "watchdog" && !isStale);
+            var warning = new WarningReply(WarningReply.Bad, $"guest '{name}' makes no progress, because {why}. {remedy}")
             {
                 Code = ProblemCode.GuestPaused, Guest = name, Cause = why,
-                State = state.RunStatus == "guest-panicked" ? GuestStates.Panicked : null,
             };
+            if (state.RunStatus == "guest-panicked")
+            {
+                return warning with { State = GuestStates.Panicked };
+            }
+            return isStale ? warning with { State = GuestStates.Paused, HostId = host.Id, Cause = $"{why}, and {DiskUseReply.Superseded}" }
+                : warning;
         }
         if (uuid is null || folder.IsStarting(name) && host.Clock.GetElapsedTime(since) < 2 * Limit)
         {
@@ -100,10 +107,8 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
         };
     }
 
-    string RemedyOf(string name, Guid? uuid, string status)
+    string RemedyOf(string name, Guid? uuid, bool mayResume)
     {
-        var hold = uuid is null ? null : sources.OwnUse(uuid.Value)?.Hold;
-        var mayResume = status is "migrating" or "watchdog" && hold != DiskUseReply.Superseded;
         if (uuid is null || !folder.Published.Contains(name))
         {
             return mayResume ? "Resume it on that host" : "Cut its power, and start it again";

@@ -29,15 +29,17 @@ public sealed class GuestMetrics
 
     static IEnumerable<Measurement<double>> Observe(double? value) => value is null ? [] : [new(value.Value)];
 
+    /// <summary>A pause that is no problem is a user's. A guest that is not registered has been started, and so should run.</summary>
+    static string WishOf(DefinitionReply guest) => guest.Verdict is { State: GuestStates.Paused, Severity: Severity.Note }
+        ? GuestStates.Paused : guest.Wanted ?? DefinitionReply.Running;
+
     IEnumerable<Measurement<double>> ObserveGuests()
     {
         if (Verdicts() is not { } guests)
         {
             return [];
         }
-        // A guest that is not registered has been started, and the pool knows of no wish to stop it.
-        var counts = guests.CountBy(one => (one.Verdict!.State, Host: one.Host ?? "", Wanted: one.Wanted ?? DefinitionReply.Running))
-            .ToDictionary();
+        var counts = guests.CountBy(one => (one.Verdict!.State, Host: one.Host ?? "", Wanted: WishOf(one))).ToDictionary();
         return counts.Keys.Union(always).Select(kind => new Measurement<double>(
             counts.GetValueOrDefault(kind), new("state", kind.State), new("guest_host", kind.Host), new("wanted", kind.Wanted)));
     }

@@ -43,7 +43,7 @@ static class GuestList
     public static async Task PrintAsync(NodeClient node, bool asJson)
     {
         var (guests, disks) = await ReadAsync(node);
-        Print(WithSpace(guests, disks), asJson, namesDomains: false);
+        Print(WithSpace(guests.Select(RowOf), disks), asJson, namesDomains: false);
     }
 
     /// <summary>A guest with disks in several domains is listed once, under the one that has its record.</summary>
@@ -51,8 +51,9 @@ static class GuestList
     {
         var answers = await DomainQuery.AskAsync(
             TokenClient.OfUser, route.All, async node => await ReadAsync(await node.OnAsync(on)), DomainQuery.ScanTimeout);
-        var all = answers
-            .SelectMany(answer => answer.Value?.Guests ?? [], (answer, guest) => guest with { DomainName = answer.Domain.Name }).ToList();
+        var namesakes = answers.SelectMany(answer => answer.Value?.Guests ?? []).ToLookup(guest => guest.Name);
+        var all = answers.SelectMany(answer => answer.Value?.Guests ?? [], (answer, guest) =>
+            RowOf(Health.GuestVerdict.AcrossDomains(guest, namesakes[guest.Name])) with { DomainName = answer.Domain.Name }).ToList();
         var once = all.GroupBy(guest => (guest.Name, guest.Host)).SelectMany(same =>
             same.Where(guest => guest.Revision is not null)
                 .DefaultIfEmpty(same.First() with { Disks = [.. same.SelectMany(one => one.Disks)] }));
@@ -81,7 +82,7 @@ static class GuestList
         {
             CommandContext.Note($"warning: '{host.Name}' does not answer, so only its registered guests are listed");
         }
-        return new([.. guests.Select(RowOf)], DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())));
+        return new(guests, DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())));
     }
 
     static GuestListEntry RowOf(DefinitionReply guest) => new(guest.Name, guest.Verdict?.State ?? guest.State, guest.Host, guest.Revision)
@@ -113,5 +114,5 @@ static class GuestList
             [.. columns.Select(column => column.Title)], guests.Select(one => columns.Select(column => column.Of(one)).ToArray()));
     }
 
-    sealed record Listing(List<GuestListEntry> Guests, IReadOnlyList<DiskSummary> Disks);
+    sealed record Listing(IReadOnlyList<DefinitionReply> Guests, IReadOnlyList<DiskSummary> Disks);
 }

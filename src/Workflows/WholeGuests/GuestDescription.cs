@@ -26,21 +26,14 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         return new(guest.Reply with { State = verdict.State, Reason = verdict.Reason, Verdict = verdict }, drives, snapshots, await unfit);
     }
 
-    /// <summary>Only the domain that has the guest's record judges it. That is usually this node's.</summary>
     async Task<VerdictReply?> JudgeAsync()
     {
         await using var own = context.ConnectAsNode(guest.Own.Url);
-        if (await VerdictOfAsync(own) is { } verdict)
-        {
-            return verdict;
-        }
-        var others = context.Domains.All.Where(domain => domain.Url != guest.Own.Url);
-        var answers = await DomainQuery.AskAsync(context.ConnectAsNode, others, VerdictOfAsync, DomainQuery.HealthTimeout);
-        return answers.Select(answer => answer.Value).FirstOrDefault(found => found is not null);
+        var others = DomainQuery.AskAsync(context.ConnectAsNode, context.Domains.All.Where(domain => domain.Url != guest.Own.Url),
+            node => node.DefinitionsAsync(all: true), DomainQuery.HealthTimeout);
+        List<DefinitionReply> rows = [.. await own.DefinitionsAsync(all: true), .. (await others).SelectMany(one => one.Value ?? [])];
+        return rows.Find(row => row.Uuid == guest.Reply.Uuid) is { } found ? Health.GuestVerdict.AcrossDomains(found, rows).Verdict : null;
     }
-
-    async Task<VerdictReply?> VerdictOfAsync(NodeClient node) =>
-        (await node.DefinitionsAsync(all: true)).FirstOrDefault(one => one.Uuid == guest.Reply.Uuid)?.Verdict;
 
     async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, GuestSnapshotList list)
     {

@@ -43,6 +43,18 @@ public sealed class VerdictTests
         Assert.Matches("spm host fence h2.*spm host confirm-dead h2", problem.Text);
     }
 
+    [Theory]
+    [InlineData("h2", GuestStates.Panicked, GuestStates.Panicked)]
+    [InlineData("h2", GuestStates.Unknown, GuestStates.Running)]
+    [InlineData("h1", GuestStates.Paused, GuestStates.Running)]
+    public void Another_domain_may_be_the_only_one_that_sees_a_guest_halt(string host, string seen, string state)
+    {
+        var own = Record with { Verdict = new(GuestStates.Running, Severity.Ok) };
+        var far = Record with { Host = host, Unregistered = true, Verdict = new(seen, Severity.Critical) };
+
+        Assert.Equal(state, GuestVerdict.AcrossDomains(own, [own, far]).Verdict!.State);
+    }
+
     [Fact]
     public async Task A_guest_is_not_called_running_while_its_host_does_not_answer()
     {

@@ -101,11 +101,20 @@ export const disksElsewhere = () => [...elsewhere.values()].flatMap(({ disks }) 
 
 // The guests of all domains. To this domain, one that has only disks here seems not to be registered.
 export function allGuests() {
-  const others = [...elsewhere.values()].flatMap(({ guests }) => guests).filter((guest) => !guest.unregistered);
+  const far = [...elsewhere.values()].flatMap(({ guests }) => guests);
+  const others = far.filter((guest) => !guest.unregistered);
+  // A guest whose disks are all in other domains than its record is watched only there.
+  const halted = new Map([...far, ...pool.guests.values()]
+    .filter(({ unregistered, verdict }) => unregistered && ['paused', 'panicked', 'interrupted'].includes(verdict.state))
+    .map(({ name, host, verdict }) => [`${name} ${host}`, verdict]));
+  const row = (guest, key) => {
+    const seen = guest.verdict.state === 'running' && halted.get(`${guest.name} ${guest.host}`);
+    return { ...guest, key, verdict: seen ? { ...seen, actions: guest.verdict.actions } : guest.verdict };
+  };
   const names = new Set(others.map(({ name }) => name));
   const own = [...pool.guests].filter(([, guest]) => !(guest.unregistered && names.has(guest.name)));
-  return [...others.filter(({ uuid }) => !pool.guests.has(uuid)).map((guest) => ({ ...guest, key: guest.uuid })),
-    ...own.map(([key, guest]) => ({ ...guest, key }))];
+  return [...others.filter(({ uuid }) => !pool.guests.has(uuid)).map((guest) => row(guest, guest.uuid)),
+    ...own.map(([key, guest]) => row(guest, key))];
 }
 
 export function linkTo(domain, search) {
