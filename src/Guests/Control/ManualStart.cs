@@ -34,11 +34,9 @@ sealed class ManualStart(
                 await obstacles.RefuseAsync(guest);
             }
         }
-        // libvirt restores a guest that was saved during a pause as paused.
-        var mayBePaused = hasProcess || !request.OnlyIfWanted && guest.Describe().State == DefinitionReply.Saved;
         OutsideData.RefuseElsewhere(guest, Self);
         var started = await obstacles.WithoutHookCheckAsync(guest.Uuid, () => starts.StartAsync($"{guest.Uuid}", isRestart: false));
-        if (mayBePaused)
+        if (hasProcess)
         {
             await halted.ResumeAsync(guest);
         }
