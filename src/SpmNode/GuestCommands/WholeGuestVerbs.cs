@@ -21,6 +21,12 @@ static class WholeGuestVerbs
         {
             var (call, copy) = (CallOf(parsed, stop), parsed.GetValue(name)!.Trim());
             var reply = await call.RunAsync("cloning", new CloneGuestRequest(copy, parsed.GetValue(restart)) { Disk = NameIn(parsed) });
+            if (reply.Changed && !parsed.GetValue(start))
+            {
+                // The original's host has made the copy, but the user's next virsh command runs here. This host may have no libvirt.
+                await using var node = CommonOptions.NodeAt(parsed, url);
+                await Refusal.OrNullAsync(() => node.StepAsync(new DefinitionStep.Define(copy)));
+            }
             var started = parsed.GetValue(start) && reply.Changed ? await StartAsync(parsed, copy) : null;
             var place = started is null ? "" : $", which is running on '{started.Host}'";
             call.Print(reply with { Guest = started ?? reply.Guest }, $"cloned guest '{NameIn(parsed)}' to '{copy}'{place}");
