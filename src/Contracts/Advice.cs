@@ -49,6 +49,8 @@ static class Advice
 
     public static string SetGenerationId(string guest, Guid uuid) => $"'{EditDefinition(guest, $"--edit --metadata genid={uuid}")}'";
 
+    public static string SetCpuModel(string guest) => $"'{EditDefinition(guest, "--edit --cpu clearxml=yes,model=MODEL")}'";
+
     /// <summary>This command is not in quotes. Like virsh, virt-xml takes digits for an id, but it has no option <c>--domain</c>.</summary>
     public static string EditDefinition(string guest, string options) =>
         "virt-xml " + (guest.StartsWith('-') ? Shell.Name(guest, options) : $"{Shell.Domain(guest)} {options}");

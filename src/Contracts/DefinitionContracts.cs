@@ -60,6 +60,9 @@ public sealed record DefinitionReply(
     /// <summary>The host from which an evacuation or a restart has taken it.</summary>
     public string? Home { get; init; }
 
+    /// <summary>True if an evacuation has stopped it, so that the return of its host's guests starts it, and otherwise null.</summary>
+    public bool? AwaitsReturn { get; init; }
+
     /// <summary>A file or device on its host that has data of the guest which the pool lacks.</summary>
     public string? Outside { get; init; }
 

@@ -16,7 +16,11 @@ public sealed record StartGuestRequest(bool Force = false, bool OnlyIfWanted = f
 }
 
 /// <param name="Force">Cuts the guest's power, instead of pressing its power button.</param>
-public sealed record StopGuestRequest(bool Force = false);
+public sealed record StopGuestRequest(bool Force = false)
+{
+    /// <summary>An evacuation stops the guest, and the return of its host's guests starts it again.</summary>
+    public bool? UntilReturn { get; init; }
+}
 
 /// <param name="Guest">The name of the guest, which has no saved memory now.</param>
 /// <param name="Warnings">What the user should know about the result.</param>

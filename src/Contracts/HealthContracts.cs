@@ -88,7 +88,7 @@ public static class ProblemCode
         FenceUnready = "fence-unready",
         FencedHostRuns = "fenced-host-runs", Watchdog = "watchdog", LateWrite = "late-write", Clock = "clock", Versions = "versions",
         GuestPaused = "guest-paused", ExtendRefused = "extend-refused", GuestUnstartable = "guest-unstartable", Guest = "guest",
-        GuestInterrupted = "guest-interrupted", RestartUnready = "restart-unready",
+        GuestInterrupted = "guest-interrupted", RestartUnready = "restart-unready", MigrationBlocked = "migration-blocked",
         Space = "space", SpaceForecast = "space-forecast", MetadataSize = "metadata-size", PathFailed = "path-failed", Storage = "storage",
         Volumes = "volumes", BackupFailed = "backup-failed", BackupOverdue = "backup-overdue", BackupMissing = "backup-missing",
         StorageReverted = "storage-reverted", TaskStuck = "task-stuck", ServiceFailed = "service-failed",

@@ -18,6 +18,7 @@ static class NodeProblems
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
         [ProblemCode.GuestUnstartable] = ("a host would refuse to start a guest", "spm guest list --all"),
         [ProblemCode.RestartUnready] = ("marked guests would stay down if their host failed", "spm guest list --all"),
+        [ProblemCode.MigrationBlocked] = ("a guest could not leave its host", "spm guest list --on HOST"),
         [ProblemCode.Guest] = ("a guest needs attention", "spm guest list --on HOST"),
         [ProblemCode.Space] = ("space is running low", "spm disk list"),
         [ProblemCode.MetadataSize] = ("the metadata is filling up", "spm disk list"),
@@ -157,6 +158,7 @@ static class NodeProblems
         {
             ProblemCode.GuestPaused => $"{guests.Count} guests are paused",
             ProblemCode.GuestInterrupted => $"{guests.Count} guests are not known to run",
+            ProblemCode.MigrationBlocked => $"{guests.Count} guests could not leave their hosts",
             _ => $"{guests.Count} guests need attention",
         };
         var folded = first with

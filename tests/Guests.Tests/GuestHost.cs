@@ -236,6 +236,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
 
     public Task<RestartRoomReply> RestartRoomAsync() => ReceiveAsync("RestartRoom", node => node.RestartTarget!.RestartRoomAsync());
 
+    public Task<FitReply> FitAsync(FitRequest request) => ReceiveAsync("Fit", node => node.RestartTarget!.FitAsync(request));
+
     public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
         ReceiveAsync("Restart", node => node.RestartTarget!.RestartAsync(guest, request));
 

@@ -69,6 +69,32 @@ public class MappedLibvirtTests(SharedHost shared)
     }
 
     [Fact(Explicit = true)]
+    public async Task R15_an_idle_guest_whose_image_fills_its_last_extent_migrates_with_its_bitmap()
+    {
+        LabLibvirt.SkipUnlessInstalled();
+        await using var pool = await LabPool.CreateAsync(2, options: "--messages http", activation: "auto");
+        var (spm, other, _) = await pool.PartsAsync();
+        var (source, target) = (await LabLibvirt.StartAsync(spm), await LabLibvirt.StartAsync(other));
+        var volume = await pool.CreateVolumeAsync(spm);
+        await spm.ActivateAsync(volume);
+        // The volume's own map causes no extend. With its tables, the image ends 192 KiB before the extent.
+        await spm.Host.DoAsync(
+            $"dmsetup mknodes; qemu-io -f qcow2 -t none /dev/mapper/*{volume.Replace("-", "--")} -c 'write -P 7 0 {(128 << 10) - 512}k'");
+        await spm.DoAsync("POST", $"/v1/volumes/{volume}/deactivate");
+        await source.StartOnVolumeAsync(volume);
+        await spm.Host.DoAsync("""
+            virsh -c qemu:///system qemu-monitor-command vm \
+                '{"execute":"block-dirty-bitmap-add","arguments":{"node":"libvirt-1-format","name":"kept","persistent":true}}' | grep return
+            """);
+
+        await source.VirshAsync($"migrate --live vm qemu+tcp://{other.Host.Address}/system tcp://{other.Host.Address}");
+
+        await target.WatchedAsync(volume);
+        Assert.Contains("\"kept\"", await target.VirshAsync("qemu-monitor-command vm query-named-block-nodes"));
+        Assert.DoesNotContain("read past the end", spm.Log);
+    }
+
+    [Fact(Explicit = true)]
     public async Task A_guest_that_is_imported_with_the_page_cache_is_mapped_only_from_its_next_start()
     {
         LabLibvirt.SkipUnlessInstalled();

@@ -64,6 +64,10 @@ sealed partial class NodeClient
 
     public Task<RestartRoomReply> RestartRoomAsync() => SendAsync<RestartRoomReply>(HttpMethod.Get, "v1/restart-room");
 
+    public Task<FitReply> FitAsync(FitRequest request) => SendAsync<FitReply>(HttpMethod.Post, "v1/fit", request, once: true);
+
+    public Task<RunningGuestsReply> RunningGuestsAsync() => SendAsync<RunningGuestsReply>(HttpMethod.Get, "v1/running-guests");
+
     public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
         SendAsync<RestartReply>(HttpMethod.Post, $"{Definition(guest)}/restart", request, once: true);
 

@@ -53,6 +53,7 @@ static class GuestControlRoutes
         app.MapGet($"{Guest}/snapshots", Role.Viewer, (string guest, HttpRequest http) =>
             Guests().SnapshotsAsync(DiskRoutes.Who(http), guest));
         app.MapGet("/v1/load", Role.Viewer, (string? guest) => Control().LoadAsync(guest));
+        app.MapGet("/v1/running-guests", Role.Admin, () => (node.RunningGuests ?? throw DefinitionRoutes.NoGuests).List());
         app.MapPost($"{Guest}/start", Role.Operator, "guest start '{guest}'", (string guest, StartGuestRequest? body, HttpRequest http) =>
         {
             var asked = Access.Require(http.HttpContext, body is { Force: true } ? Role.Admin : Role.Operator, body ?? new());

@@ -24,6 +24,8 @@ interface INodeService : IStoragePool
 
     IGuestCommands? GuestControl => null;
 
+    IRunningGuests? RunningGuests => null;
+
     IBackupAges? Backups => null;
 
     IDiskTransfers Transfers { get; }

@@ -3,10 +3,12 @@ using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Http;
 
-/// <summary>A host as the target of restarts.</summary>
+/// <summary>A host as the target of restarts and migrations.</summary>
 interface IRestartTarget
 {
     Task<RestartRoomReply> RestartRoomAsync();
+
+    Task<FitReply> FitAsync(FitRequest request);
 
     /// <param name="guest">The UUID of a guest that is registered in the node's own domain.</param>
     Task<RestartReply> RestartAsync(string guest, RestartRequest request);
@@ -20,6 +22,11 @@ static class RestartRoutes
         IRestartTarget Target() => node.RestartTarget ?? throw Refusal.Unsupported("a local domain has no registered guests.");
 
         app.MapGet("/v1/restart-room", Role.Member, () => Target().RestartRoomAsync());
+        app.MapPost("/v1/fit", Role.Member, "check the needs of guests", (FitRequest request, HttpRequest http) =>
+        {
+            Audit.Suppress(http.HttpContext);
+            return Target().FitAsync(request);
+        });
         app.MapPost("/v1/definitions/{guest}/restart", Role.Member, "guest restart '{guest}'",
             async (string guest, RestartRequest request, HttpRequest http) =>
             {

@@ -77,6 +77,9 @@ sealed class DomainDisk(XElement element)
 
     public bool IsCdrom => (string?)element.Attribute("device") == "cdrom";
 
+    /// <summary>The drive stays when its medium is ejected.</summary>
+    public bool IsRemovable => (string?)element.Attribute("device") is "cdrom" or "floppy";
+
     public bool ReadOnly => IsCdrom || element.Element("readonly") is not null;
 
     /// <summary>The backing chain, top first; empty for a drive without a medium.</summary>

@@ -43,6 +43,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         {
             throw Refusal.Conflict($"{own.User} is using it there, and is not being migrated. Stop or migrate that guest first.");
         }
+        await BitmapRoom.TryProvideAsync(host, [own.Volume]);
         using var held = await list.LockAsync(own.Disk);
         disks.Tasks.Exclusively(() =>
         {

@@ -53,13 +53,13 @@ sealed class GuestShutdown(
     {
         if (guest.Record is { IsRollingBack: true } && request.Force)
         {
-            return (await store.ChangeAsync(guest, now => now.Record! with { IsStopWanted = true })).Describe();
+            return (await store.ChangeAsync(guest, now => now.Record! with { IsStopWanted = true, AwaitsReturn = null })).Describe();
         }
         if (guest.Valid.IsRunning && await FindHostAsync(guest) is { Presence: Presence.Renewing })
         {
             RefuseOtherManager(guest);
         }
-        guest = await store.ChangeAsync(guest, now => now.Valid with { IsStopWanted = true, Down = null });
+        guest = await store.ChangeAsync(guest, now => now.Valid with { IsStopWanted = true, AwaitsReturn = request.UntilReturn, Down = null });
         store.TellSpm(guest);
         var began = host.Clock.GetTimestamp();
         (string? Host, long At) pressed = default;

@@ -74,7 +74,7 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
     public Task UpdateSnapshotsAsync(Guid guest, Func<DomainDisk, XElement?> replacement) =>
         VirshSnapshots.UpdateAsync(guest, replacement);
 
-    public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive) => EditAsync(guest, part, () => drive.IsCdrom
+    public Task DetachAsync(Guid guest, DomainPart part, DomainDisk drive) => EditAsync(guest, part, () => drive.IsRemovable
         ? Virsh.RunAsync("change-media", $"{guest}", drive.Target, "--eject", OptionOf(part))
         : Virsh.RunAsync("detach-disk", $"{guest}", drive.Target, OptionOf(part)));
 

@@ -47,7 +47,7 @@ sealed class DiskUnplug(
         {
             await definitions.FollowAsync(removed);
         }
-        if (!poolDisks.IsLinked(found))
+        if (found.Names is not [] && !poolDisks.IsLinked(found))
         {
             await metadata.RecordAsync(live.Uuid);
         }
@@ -76,11 +76,16 @@ sealed class DiskUnplug(
         var isTarget = drives.Any(drive => drive.Target == typed) && all.All(volume => volume.Alias != typed);
         if (isTarget)
         {
-            return domain => poolDisks.Of(domain).FirstOrDefault(disk => disk.Xml.Target == typed);
+            return domain => poolDisks.Of(domain).FirstOrDefault(disk => disk.Xml.Target == typed) ?? MediumIn(domain, typed);
         }
         var top = VolumeLookup.FindDisk(typed, all);
         return domain => poolDisks.Find(domain, top, DiskMap.Of(all));
     }
+
+    /// <summary>A CD outside the pool can be ejected too, because it may keep its guest from migrating.</summary>
+    static PoolDisk? MediumIn(DomainXml domain, string target) =>
+        domain.Disks.FirstOrDefault(disk => disk is { IsCdrom: true, Layers: not [] } && disk.Target == target) is { } drive
+            ? new(drive, Above: 0, Names: []) : null;
 
     async Task HotUnplugAsync(DomainXml live, DomainDisk drive, Func<DomainXml, PoolDisk?> find)
     {

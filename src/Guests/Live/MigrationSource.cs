@@ -33,6 +33,7 @@ sealed class MigrationSource(LiveHost host, Action<string> refuseBusy)
             throw Refusal.Unsupported($"guest '{guest.Name}' is managed by libvirt, which must migrate it itself, "
                 + "or it has a disk that is active with --exclusive.");
         }
+        await BitmapRoom.TryProvideAsync(host, asked.Disks);
         DiagnosticLog.Migration.Debug($"sending guest '{guest.Name}' to {asked.Via}");
         await guest.Orders.RunAsync("migrate", new { Uri = asked.Via });
     }

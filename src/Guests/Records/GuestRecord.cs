@@ -43,6 +43,9 @@ sealed record GuestRecord(string Xml, string Revision)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsStopWanted { get; init; }
 
+    /// <summary>That stop came from an evacuation. Earlier releases drop this, and the guest then stays off.</summary>
+    public bool? AwaitsReturn { get; init; }
+
     /// <summary>H26: the guest's autostart.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool StartsAtBoot { get; init; }

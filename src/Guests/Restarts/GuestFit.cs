@@ -3,7 +3,7 @@ using OvirtSpm.Coordination;
 
 namespace OvirtSpm.Guests.Restarts;
 
-/// <summary>H31: the one check of whether this host has what a guest needs. It runs beforehand, and again before a start.</summary>
+/// <summary>H31: the one check of whether this host has what a guest needs. It runs beforehand, and before a start or migration.</summary>
 sealed class GuestFit(LiveHost host, DefinitionStore store, RestartHost machine, GuestFolder folder)
 {
     static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(3), PresenceLasts = TimeSpan.FromMinutes(10);
@@ -48,6 +48,17 @@ sealed class GuestFit(LiveHost host, DefinitionStore store, RestartHost machine,
     public async Task<string?> WhyNotAsync(DomainXml definition, bool isLastHost) =>
         (await FindMissingAsync([GuestNeed.Libvirt, .. isLastHost ? [] : GuestNeed.Of(definition)])).FirstOrDefault()?.Lack;
 
+    /// <inheritdoc cref="FitReply.Missing"/>
+    public async Task<List<string>> MissingAsync(FitRequest request)
+    {
+        var asked = (request.Needs ?? []).Select(GuestNeed.Parse).OfType<GuestNeed>();
+        var due = asked.Where(need => !(request.IsRoutine && need.Kind is NeedKind.Network or NeedKind.Secret && IsKnownPresent(need)));
+        return (await FindMissingAsync(due)).ConvertAll(need => need.Text);
+    }
+
+    /// <summary>A path on a share that hangs is not known to be gone.</summary>
+    public async Task<bool> IsGoneAsync(string path) => await HasAsync(new(NeedKind.Path, path)) == false;
+
     string Self => host.Membership.Identity.Name;
 
     (string Xml, List<GuestNeed> Needs) NeedsOf(RegisteredGuest guest)
@@ -67,7 +78,7 @@ sealed class GuestFit(LiveHost host, DefinitionStore store, RestartHost machine,
         List<GuestNeed> missing = [];
         foreach (var need in asked.OrderBy(need => need.Kind).ToList())
         {
-            var isPresent = !(IsLibvirtSilent && need.Kind is NeedKind.Network or NeedKind.Secret) && await HasAsync(need);
+            var isPresent = !(IsLibvirtSilent && need.Kind is NeedKind.Network or NeedKind.Secret) && await HasAsync(need) == true;
             if (need == GuestNeed.Libvirt)
             {
                 IsLibvirtSilent = !isPresent;
@@ -83,7 +94,8 @@ sealed class GuestFit(LiveHost host, DefinitionStore store, RestartHost machine,
         return missing;
     }
 
-    async Task<bool> HasAsync(GuestNeed need)
+    /// <returns>Null if there is no answer.</returns>
+    async Task<bool?> HasAsync(GuestNeed need)
     {
         try
         {
@@ -91,7 +103,7 @@ sealed class GuestFit(LiveHost host, DefinitionStore store, RestartHost machine,
         }
         catch (Exception silent) when (Defects.IsExpected(silent))
         {
-            return false;
+            return null;
         }
     }
 }

@@ -4,7 +4,7 @@ using System.Xml.Linq;
 
 namespace OvirtSpm.Guests.Restarts;
 
-enum NeedKind { Libvirt, Path, Interface, Network, Address, Secret }
+enum NeedKind { Libvirt, Path, Interface, Network, Address, Secret, Cpu }
 
 /// <summary>H31: something that a guest needs from its host, apart from memory and the pool's disks.</summary>
 sealed record GuestNeed(NeedKind Kind, string Name)
@@ -19,8 +19,23 @@ sealed record GuestNeed(NeedKind Kind, string Name)
         NeedKind.Interface => $"it lacks the bridge or interface {Name}",
         NeedKind.Network => $"its libvirt has no active network '{Name}'",
         NeedKind.Address => $"it lacks the address {Name}",
+        NeedKind.Cpu => $"its CPU differs in its model or features from {Name}, which the guest passes through",
         _ => $"its libvirt lacks the secret {Name}",
     };
+
+    /// <summary>The form in a <see cref="FitRequest"/>.</summary>
+    public string Text => $"{Kind}:{Name}";
+
+    /// <returns>Null for a need that this release does not know.</returns>
+    public static GuestNeed? Parse(string? text)
+    {
+        if (text?.Split(':', 2) is not [var word, var name] || !Enum.GetNames<NeedKind>().Contains(word))
+        {
+            return null;
+        }
+        var kind = Enum.Parse<NeedKind>(word);
+        return kind == NeedKind.Address && !IsOfOneHost(name) ? null : new(kind, name);
+    }
 
     public static List<GuestNeed> Of(DomainXml domain)
     {

@@ -11,6 +11,7 @@ sealed class GuestRestarts
     readonly RestartLoop loop;
     readonly ReadinessWatch readiness;
     readonly StaleGuests stale;
+    readonly StrandedGuests stranded;
 
     public GuestRestarts(
         AttachmentService disks, DefinitionStore store, DiskSources sources, GuestRuns runs, EndRecorder ends, OtherDomains others,
@@ -26,7 +27,11 @@ sealed class GuestRestarts
         readiness = new ReadinessWatch(host, survey, room);
         Halted = new HaltedGuests(disks, sources, others, runs, folder);
         stale = new StaleGuests(host, store, runs, HeldDisks);
+        Running = new RunningGuests(host, sources, Fit, folder);
+        stranded = new StrandedGuests(disks, store, Running, Fit, folder);
     }
+
+    public RunningGuests Running { get; }
 
     public HostSilence Silence { get; }
 
@@ -40,7 +45,7 @@ sealed class GuestRestarts
 
     public IRestartTarget Target { get; }
 
-    public IEnumerable<WarningReply> Warnings => [.. Halted.Warnings, .. loop.Warnings, .. readiness.Warnings];
+    public IEnumerable<WarningReply> Warnings => [.. Halted.Warnings, .. loop.Warnings, .. readiness.Warnings, .. stranded.Warnings];
 
     /// <inheritdoc cref="ReadinessWatch.Unrestartable"/>
     public int? Unrestartable => readiness.Unrestartable;
@@ -53,7 +58,8 @@ sealed class GuestRestarts
             disks.EveryAsync("finding halted guests", 3 * Tick, Halted.StepAsync, stop),
             disks.EveryAsync("destroying stale guests", 5 * Tick, stale.DestroyAllAsync, stop),
             disks.EveryAsync("checking which guests fit", 15 * Tick, Fit.StepAsync, stop),
-            disks.EveryAsync("checking the readiness for restarts", 15 * Tick, readiness.StepAsync, stop));
+            disks.EveryAsync("checking the readiness for restarts", 15 * Tick, readiness.StepAsync, stop),
+            disks.EveryAsync("checking which guests could migrate", StrandedGuests.Interval, stranded.StepAsync, stop));
     }
 
     /// <summary>A note that a killed node has left would make the guest's next start a restart.</summary>

@@ -103,7 +103,16 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine, Gu
         return (load.FreeBytes, load.FreeHugeBytes);
     }
 
-    public HostLoadReply Load()
+    /// <summary>Unlike a restart, a migration does not depend on <c>restartGuests</c>.</summary>
+    public async Task<FitReply> FitAsync(FitRequest request)
+    {
+        var missing = folder.HasLibvirt ? await fit.MissingAsync(request) : [];
+        return new(LoadWith(request.Expected ?? []), host.Membership.Preferences.Maintenance, missing);
+    }
+
+    public HostLoadReply Load() => LoadWith([]);
+
+    HostLoadReply LoadWith(IEnumerable<RunningGuestReply> expected)
     {
         if (!folder.HasLibvirt)
         {
@@ -111,6 +120,10 @@ sealed class HostRoom(LiveHost host, GuestFolder folder, RestartHost machine, Gu
         }
         // A note is removed only after its guest runs, so reading the notes first misses no guest.
         var used = RestartNote.All(folder).ToDictionary(note => note.Guest, note => new GuestMemory(note.MemoryBytes, note.IsHuge));
+        foreach (var guest in expected)
+        {
+            used[guest.Uuid] = new(guest.MemoryBytes, guest.HugePages);
+        }
         foreach (var running in LibvirtFiles.In(LibvirtFiles.RunningFolder(folder.Root), "*.xml"))
         {
             used[running.Uuid] = GuestMemory.Of(running);

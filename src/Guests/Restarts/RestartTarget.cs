@@ -21,6 +21,13 @@ sealed class RestartTarget(
 
     public Task<RestartRoomReply> RestartRoomAsync() => Task.FromResult(room.Describe());
 
+    public async Task<FitReply> FitAsync(FitRequest request)
+    {
+        var wanted = request.Disks is null ? null : DomainXml.Parse(request.Disks);
+        var lacksDisk = wanted is not null && (await sources.ResolveAsync(wanted)).Count < wanted.Disks.Count;
+        return await room.FitAsync(request) with { LacksDisk = lacksDisk };
+    }
+
     public async Task<RestartReply> RestartAsync(string guest, RestartRequest request)
     {
         disks.RefuseUnready(needsHostId: true);

@@ -17,6 +17,7 @@ static class VirshResources
             .Any(own => own.Address.GetAddressBytes().SequenceEqual(IPAddress.Parse(need.Name).GetAddressBytes())),
         NeedKind.Network => (await Virsh.CallAsync("net-list", "--name")).Split('\n', StringSplitOptions.TrimEntries).Contains(need.Name),
         NeedKind.Secret => (await Virsh.CallAsync("secret-list")).Contains(need.Name, StringComparison.OrdinalIgnoreCase),
+        NeedKind.Cpu => HostCpu.Read() == need.Name,
         _ => await Virsh.CallAsync("hostname") is not "",
     };
 }

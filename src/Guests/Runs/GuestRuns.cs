@@ -68,7 +68,7 @@ sealed class GuestRuns(
             return exchange.Run().Record with
             {
                 Run = Guid.NewGuid(), Host = Self, IsRunning = true, RunDisks = attached, Down = null, IsStopWanted = false,
-                Memory = null, Home = Away(restart is null ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
+                Memory = null, AwaitsReturn = null, Home = Away(restart is null ? now.Valid.Home : now.Valid.Home ?? now.Valid.Host),
             };
         }));
         Open(guest, files, RunPhase.Running, exchange!, notes, former);

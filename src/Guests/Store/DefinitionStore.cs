@@ -57,6 +57,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
             Autostart = record.StartsAtBoot, Restart = RestartMark.IsIn(definition) ? true : null, Order = record.Order,
             Hosts = AllowedHosts.Of(record, definition), MemoryBytes = memory.Bytes, HugePages = memory.IsHuge ? true : null,
             Home = record.Home, Outside = record.Outside, Unfinished = record.Unfinished,
+            AwaitsReturn = record is { IsStopWanted: true, AwaitsReturn: true } ? true : null,
             HasSaveFile = record is { IsRunning: false, Memory: MemoryState.OwnFile } ? true : null,
         };
     }

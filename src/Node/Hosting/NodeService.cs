@@ -67,6 +67,8 @@ sealed class NodeService : INodeService
 
     public IGuestCommands? GuestControl => GuestParts?.Libvirt.Definitions.Control;
 
+    public IRunningGuests? RunningGuests => GuestParts?.Libvirt.Definitions.Restarts.Running;
+
     public IRestartTarget? RestartTarget => GuestParts?.Libvirt.Definitions.Restarts.Target;
 
     public IDiskTransfers Transfers => transfers;

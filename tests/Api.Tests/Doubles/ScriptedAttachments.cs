@@ -5,7 +5,7 @@ using OvirtSpm.Contracts;
 namespace OvirtSpm.Api.Tests;
 
 /// <summary>Every disk is attached, and every libvirt request succeeds.</summary>
-sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions, IGuestCommands, IRestartTarget
+sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitions, IGuestCommands, IRestartTarget, IRunningGuests
 {
     static readonly DefinitionReply registered = new("legacy", Guid.AllBitsSet, "v", DefinitionReply.Stopped, "a", "1-0", ["i"]);
 
@@ -58,6 +58,13 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitio
     public Task<LibvirtReply> PublishAsync() => Task.FromResult(new LibvirtReply("/run/spm/disks"));
 
     public Task<RestartRoomReply> RestartRoomAsync() => Task.FromResult(new RestartRoomReply(1 << 30));
+
+    public async Task<FitReply> FitAsync(FitRequest request) => new(await LoadAsync(null), IsInMaintenance: false, []);
+
+    public RunningGuestsReply List() => new([new(registered.Uuid, registered.Name, 1 << 30)], []);
+
+    public Task<List<HostReply>> ChooseAsync(string guest, IReadOnlyList<string>? allowed, string? to, bool force, Action<string> note) =>
+        throw Refusal.Conflict("no other host is running.");
 
     public Task<RestartReply> RestartAsync(string guest, RestartRequest request) =>
         Task.FromResult(new RestartReply(RestartOutcome.Started));

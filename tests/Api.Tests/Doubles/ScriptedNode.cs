@@ -55,6 +55,8 @@ sealed class ScriptedNode : INodeService
 
     public IGuestDefinitions Definitions { get; set; } = new ScriptedAttachments();
 
+    public IRunningGuests RunningGuests { get; } = new ScriptedAttachments();
+
     public IGuestCommands GuestControl { get; } = new ScriptedAttachments();
 
     public IRestartTarget RestartTarget { get; } = new ScriptedAttachments();

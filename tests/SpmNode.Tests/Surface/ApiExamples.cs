@@ -42,6 +42,7 @@ static class ApiExamples
         new RegisterGuestRequest(),
         new StartGuestRequest(),
         new StopGuestRequest(),
+        new FitRequest(["Network:default"]),
         new CloneGuestRequest("web2"),
         new DeleteGuestRequest(Disks: true),
         new SnapshotGuestRequest("monday"),

@@ -167,6 +167,8 @@ public sealed class RouteRoleTests
         Member GET /v1/definitions/{guest}/record
         Member POST /v1/definitions/{guest}/restart
         Member GET /v1/restart-room
+        Member POST /v1/fit
+        Admin GET /v1/running-guests
         Admin PUT /v1/definition-steps
         """;
 
