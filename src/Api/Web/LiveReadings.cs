@@ -71,6 +71,15 @@ sealed class LiveReadings(IPoolSource pool, SpaceHistory space, TimeProvider clo
         WaitAsync(TryAsync(Volumes, ReadVolumesAsync), ListingTimeout),
         WaitAsync(Task.WhenAll(TryAsync(Hosts, ReadHostsAsync), TryAsync(Others, () => AskAsync(_ => true))), ReadTimeout));
 
+    /// <summary>The rows of whole pictures. A half of one would show a verdict beside the rows that it contradicts.</summary>
+    public (long Seen, string? Text) Since(long seen)
+    {
+        lock (drawing)
+        {
+            return Rows.Since(seen);
+        }
+    }
+
     public void Dispose() => ended.Cancel();
 
     async Task ReadAsync()

@@ -32,7 +32,7 @@ static class LiveStream
             {
                 await Task.WhenAny(readings.Rows.NewsSince(seen), Task.Delay(KeepAliveInterval, ended.Token));
                 await Task.Delay(BatchDelay, ended.Token);
-                (seen, var news) = readings.Rows.Since(seen);
+                (seen, var news) = readings.Since(seen);
                 await WriteAsync(body, news, ended.Token);
             }
         }

@@ -99,7 +99,8 @@ public sealed class WatchedFailoverTests(Chromium chromium) : IClassFixture<Chro
         Assert.False(view.Row("vm").Contains("starting") && view.Buttons.Contains("Start guest vm"));
         if (view is { IsLive: true, Headline: Well })
         {
-            Assert.Matches("^host. is the SPM · . hosts? live · 2 guests running", view.Summary);
+            // A host that has just returned may not know yet which one is the SPM.
+            Assert.Matches("^(host. is the SPM · )?. hosts? live · 2 guests running", view.Summary);
         }
     }
 
