@@ -170,4 +170,13 @@ public sealed record DiskUseReply(bool Writes, bool Runs, bool Leaves, string? S
     public const string Superseded = "another host has had its disks since, so its memory may not match them";
 
     public const string Elsewhere = "another host has its disks. If it runs there, remove this copy with 'virsh destroy'";
+
+    /// <summary>The disks are files, whose I/O the node cannot hold.</summary>
+    public bool AreFiles { get; init; }
+
+    /// <summary>A migration has left a disk on another host for good.</summary>
+    public bool IsLost { get; init; }
+
+    /// <summary>The id of the live task that is running on the guest.</summary>
+    public string? Task { get; init; }
 }

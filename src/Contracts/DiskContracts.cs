@@ -138,6 +138,9 @@ public sealed record DiskTaskDetails(
     /// <summary>For an operation on a whole guest: that guest, or its clone.</summary>
     public DefinitionReply? Guest { get; init; }
 
+    /// <summary>For a migration: the host that runs the guest now.</summary>
+    public string? Host { get; init; }
+
     /// <summary>For the snapshot of a running guest: how it was paused and frozen.</summary>
     public GuestProgress? Instant { get; init; }
 }

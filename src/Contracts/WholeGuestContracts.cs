@@ -8,6 +8,9 @@ public abstract record GuestRequest : DiskRequest
 
     /// <summary>The reason for refusing what would make a guest's saved memory unusable.</summary>
     public const string SavedMemory = "SAVED_MEMORY";
+
+    /// <summary>The reason for refusing a guest on which another operation is running.</summary>
+    public const string Busy = "GUEST_BUSY";
 }
 
 /// <summary>Copies a stopped guest. The copy has new addresses and an empty TPM.</summary>

@@ -93,7 +93,7 @@ public partial class ArchitectureTests
     [Theory]
     [InlineData("Api", "Web Http Client Tasks Channels")]
     [InlineData("Guests",
-        "References Records Watches Host Live Attachments Store Saves Runs Definitions Restarts Control Requests Libvirt")]
+        "References Records Watches Host Live Attachments Store Saves Runs Definitions Restarts Migrations Control Requests Libvirt")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
     [InlineData("Workflows", "Context Domains Disks Backups WholeGuests Imports Hosts Ovirt")]

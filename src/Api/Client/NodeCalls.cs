@@ -49,6 +49,25 @@ sealed class NodeCalls : IDisposable
 
     public void ActFor(Caller user) => http.DefaultRequestHeaders.Add(Access.OnBehalfHeader, user.ToHeader(user.From));
 
+    /// <inheritdoc cref="Access.CallerHeader"/>
+    public void PassOn(Caller user) => http.DefaultRequestHeaders.Add(Access.CallerHeader, user.ToHeader(user.From));
+
+    /// <summary>Turns a connection into a stream in both directions.</summary>
+    public async Task<Stream> UpgradeAsync(string path, CancellationToken stop)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, path) { Headers = { Connection = { "Upgrade" } } };
+        request.Headers.Upgrade.Add(new("spm"));
+        var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
+        if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
+        {
+            return await response.Content.ReadAsStreamAsync(stop);
+        }
+        using (response)
+        {
+            throw await RefusalOfAsync(response).WaitAsync(stop);
+        }
+    }
+
     /// <summary>The node's address, as the caller gave it.</summary>
     public Uri Node { get; }
 

@@ -104,6 +104,7 @@ static class ApiServer
         DefinitionRoutes.Map(app, node, settings.Guests);
         GuestControlRoutes.Map(app, node, settings.Guests);
         RestartRoutes.Map(app, node);
+        MigrationRoutes.Map(app, node, settings.Members);
         TransferRoutes.Map(app, node, settings.Memory, saved, attempts);
         MoveRoutes.Map(app, node, settings);
         ChannelRoutes.Map(app, node, settings.Channels);

@@ -26,6 +26,10 @@ interface INodeService : IStoragePool
 
     IRunningGuests? RunningGuests => null;
 
+    IMigrationArrivals? Arrivals => null;
+
+    IMigrationSource? Migrations => null;
+
     IBackupAges? Backups => null;
 
     IDiskTransfers Transfers { get; }

@@ -161,7 +161,11 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
             _ when own.Exists(disks.IsInTask) => "a task is running on it, as 'spm task list' shows",
             _ => null,
         };
-        return own.IsEmpty ? null : new(writes, status == "running", own.Exists(one => one.IsLeaving), status, hold);
+        return own.IsEmpty ? null : new(writes, status == "running", own.Exists(one => one.IsLeaving), status, hold)
+        {
+            AreFiles = disks.IsFile, IsLost = own.Exists(one => one.State == AttachmentState.Lost),
+            Task = disks.Tasks.Running.FirstOrDefault(task => task.Note.Qmp == address)?.Id,
+        };
     }
 
     /// <summary>Version 1.1.0 does not label NBD elements, so only the record shows that one stands for a whole disk.</summary>

@@ -106,7 +106,9 @@ sealed class IncomingDisks(AttachmentService disks)
                 }
                 // G4: even if the writer is gone, this QEMU may have cached stale image metadata, so it must not write. In a file domain,
                 // QEMU's own lock protects the image (F2).
-                if (!disks.IsFile)
+                // G13: a paused guest takes no lock, and its source has kept it.
+                var note = MigrationNote.FindOpen(host.Libvirt.Root, LibvirtAddress.DomainOf(first.Guest));
+                if (!disks.IsFile || note is { Migration.Runs: false } && refused.Reason == OutgoingDisks.Stays)
                 {
                     await disks.LoseAsync(incoming, refused.Reason == OutgoingDisks.Stays ? refused.Message : "the source host is down");
                     return;

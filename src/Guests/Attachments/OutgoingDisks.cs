@@ -188,6 +188,10 @@ sealed class OutgoingDisks(AttachmentService disks)
         {
             await (writer is not null || isGivenUp ? disks.DetachAsync(yielded) : Task.CompletedTask);
         }
+        else if ((writer is not null || isGivenUp) && await IsStaleAsync(yielded, hasOtherWriter: writer is not null))
+        {
+            await disks.LoseAsync([yielded], "the destination has been its writer");
+        }
         else if (isGivenUp)
         {
             await (host.Find(yielded.Volume) is null ? disks.LoseAsync([yielded], "it was cut off") : ReclaimAsync([yielded]));
@@ -204,6 +208,22 @@ sealed class OutgoingDisks(AttachmentService disks)
                     : Task.CompletedTask);
             }
         }
+    }
+
+    /// <summary>G13: a guest whose migration the nodes run never continues with memory that is older than its disks.</summary>
+    async Task<bool> IsStaleAsync(Attachment yielded, bool hasOtherWriter)
+    {
+        if (MigrationNote.FindOpen(host.Libvirt.Root, LibvirtAddress.DomainOf(yielded.Guest)) is not { } note)
+        {
+            return false;
+        }
+        if (hasOtherWriter)
+        {
+            // While the tunnel is open, libvirt may still end this QEMU itself.
+            return note.IsCut;
+        }
+        var volume = VolumeLookup.Find($"{yielded.Volume}", await host.Volumes.ReadAsync());
+        return await host.Volumes.LastWriterAsync(volume) is { } last && last != host.Id;
     }
 
     async Task ReclaimAsync(List<Attachment> yielded)

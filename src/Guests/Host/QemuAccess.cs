@@ -6,9 +6,21 @@ namespace OvirtSpm.Guests.Host;
 /// <param name="guestGroup">The node's --guest-group; if null, the group that distributions run QEMU as (libvirt-qemu or qemu).</param>
 sealed class QemuAccess(string? guestGroup)
 {
+    string? GroupName => guestGroup ?? Array.Find(["libvirt-qemu", "qemu"], name => Groups.Find(name) is not null);
+
+    /// <summary>Lets QEMU create a socket in a directory that is closed to other users.</summary>
+    public void AdmitToCreate(string directory)
+    {
+        if (GroupName is { } known)
+        {
+            new SocketGroup(known, "--guest-group").AdmitThrough(directory);
+            File.SetUnixFileMode(directory, File.GetUnixFileMode(directory) | UnixFileMode.GroupWrite);
+        }
+    }
+
     public void Admit(DiskLayer layer)
     {
-        if (layer.IsDevice || (guestGroup ?? Array.Find(["libvirt-qemu", "qemu"], name => Groups.Find(name) is not null)) is not { } known)
+        if (layer.IsDevice || GroupName is not { } known)
         {
             return;
         }

@@ -10,6 +10,9 @@ sealed partial class QemuSettings(string text)
     /// <summary>Null if libvirt takes no locks of its own.</summary>
     public string? LockManager => ValueOf("lock_manager") is { } name and not "nop" ? name : null;
 
+    /// <summary>Whether libvirt offers a chosen address to the source of a migration, instead of the host's name.</summary>
+    public bool HasMigrationHost => ValueOf("migration_host") is not null;
+
     /// <summary>A file that is missing or unreadable has libvirt's defaults.</summary>
     /// <param name="root">The prefix of libvirt's paths.</param>
     public static QemuSettings Read(string root)

@@ -51,5 +51,5 @@ static class ClaimRules
 
     public static Refusal Busy(GuestClaim other, string guest) => Refusal.Conflict(
         $"guest '{guest}' is busy, because '{other.Command}' is running on '{other.Host}'. Wait for it with "
-        + $"'spm task wait {other.Task}', or end it with 'spm task cancel {other.Task}'.");
+        + $"'spm task wait {other.Task}', or end it with 'spm task cancel {other.Task}'.").Because(GuestRequest.Busy);
 }

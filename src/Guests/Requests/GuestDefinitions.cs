@@ -70,6 +70,8 @@ sealed partial class GuestDefinitions : IGuestDefinitions
 
     public GuestDoubles Doubles => doubles;
 
+    public DiskSources DiskSources => sources;
+
     public Task<IReadOnlyList<DefinitionReply>> ListAsync() => inventory.ListAsync();
 
     public Task<IReadOnlyList<DefinitionReply>> ShowAsync() => inventory.ShowAsync();

@@ -41,6 +41,15 @@ sealed record RunEnd(Guid Run, Guid Boot, string? Reason, bool IsHostStopping)
         }
     }
 
+    /// <summary>G13: for a run that had yielded its disks, and so has ended without a note.</summary>
+    public static void NoteCrash(GuestFolder folder, Guid guest, Guid boot)
+    {
+        if (HostRun.Read(folder, guest, boot) is { Phase: RunPhase.Ended } run && run.Boot == boot)
+        {
+            new RunEnd(run.Id, boot, "crashed", IsHostStopping: false).Write(folder, guest);
+        }
+    }
+
     public static RunEnd? Read(GuestFolder folder, Guid guest, HostRun run)
     {
         if (run.HasUnsavedStop)

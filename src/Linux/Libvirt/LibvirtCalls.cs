@@ -15,6 +15,8 @@ static unsafe partial class LibvirtCalls
     public const int PausedForMigration = 2, PausedOnError = 5, PausedStartingUp = 11, PausedPostCopy = 12, PausedPostCopyFailed = 13;
     public const int NoDomain = 42, OperationUnsupported = 84;
     public const int DiskNoSpace = 2, PullJob = 1, CommitJob = 3, MigrationOut = 5;
+    public const uint MigrateLive = 1, MigratePeerToPeer = 1 << 1, MigratePersistent = 1 << 3, MigrateUndefineSource = 1 << 4;
+    public const uint MigrateUnsafe = 1 << 9, MigrateAutoConverge = 1 << 13;
     public const uint BlockStats = 1 << 5, StatsNoWait = 1 << 29, StatsBacking = 1 << 30;
 
     public struct StatsRecord
@@ -107,6 +109,13 @@ static unsafe partial class LibvirtCalls
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int virDomainSetBlockThreshold(nint domain, string disk, ulong threshold, uint flags);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int virDomainMigrateToURI2(
+        nint domain, string connection, string? memory, string? xml, nuint flags, string? name, nuint bandwidth);
+
+    [LibraryImport(Library)]
+    public static partial int virDomainAbortJob(nint domain);
 
     [LibraryImport(Library)]
     public static partial int virDomainSuspend(nint domain);

@@ -118,6 +118,23 @@ sealed unsafe class LibvirtDomain : SafeHandle
         return operation;
     }
 
+    /// <returns>The statistics of an outgoing migration; all zero until it copies memory.</returns>
+    public (long Total, long Remaining, long Pass) MigrationStats()
+    {
+        Check(virDomainGetJobStats(handle, out _, out var parameters, out var count, 0), "domjobinfo");
+        long Number(string name) => virTypedParamsGetULLong(parameters, count, name, out var value) == 1 ? (long)value : 0;
+        var stats = (Number("memory_total"), Number("memory_remaining"), Number("memory_iteration"));
+        virTypedParamsFree(parameters, count);
+        return stats;
+    }
+
+    /// <summary>libvirt continues a migration from peer to peer even if this process ends.</summary>
+    /// <param name="memory">Null for the address that the destination's libvirt offers.</param>
+    public void Migrate(string connection, string? memory, uint flags) =>
+        Check(virDomainMigrateToURI2(handle, connection, memory, null, flags, null, 0), "migrate");
+
+    public void AbortJob() => Check(virDomainAbortJob(handle), "domjobabort");
+
     /// <returns>The type of the disk's block job; null for none.</returns>
     public int? BlockJob(string disk) => Check(virDomainGetBlockJobInfo(handle, disk, out var job, 0), "blockjob") == 1 ? job.Type : null;
 

@@ -69,7 +69,11 @@ sealed class LibvirtSession(LibvirtDomain domain, StatusFiles statusFiles, TimeP
 
     List<DomainDisk> Disks() => [.. DomainXml.Parse(domain.Xml()).Disks.Where(disk => disk.Layers.Count > 0)];
 
-    MigrationPhase Phase() => RunStatus() == "migrating" ? MigrationPhase.Switching : domain.JobOperation() switch
+    /// <remarks>From libvirt 9.2 on, a source that could not resume after a migration has the reason of an API error.</remarks>
+    MigrationPhase Phase() => RunStatus() == "migrating" || domain.State() == (StatePaused, PausedByApiError)
+        ? MigrationPhase.Switching : PhaseOfJob();
+
+    MigrationPhase PhaseOfJob() => domain.JobOperation() switch
     {
         null => MigrationPhase.Incoming,
         // A guest that was already paused keeps its pause reason during the switchover, so treat any pause as a switchover.

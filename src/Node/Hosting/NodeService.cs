@@ -69,6 +69,10 @@ sealed class NodeService : INodeService
 
     public IRunningGuests? RunningGuests => GuestParts?.Libvirt.Definitions.Restarts.Running;
 
+    public IMigrationArrivals? Arrivals => GuestParts?.Migrations?.Arrivals;
+
+    public IMigrationSource? Migrations => GuestParts?.Migrations;
+
     public IRestartTarget? RestartTarget => GuestParts?.Libvirt.Definitions.Restarts.Target;
 
     public IDiskTransfers Transfers => transfers;

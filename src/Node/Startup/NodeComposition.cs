@@ -5,11 +5,13 @@ using OvirtSpm.Guests.Attachments;
 using OvirtSpm.Guests.Host;
 using OvirtSpm.Guests.Libvirt;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Migrations;
 using OvirtSpm.Guests.Requests;
 using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Guests.Saves;
 using OvirtSpm.Guests.Store;
 using OvirtSpm.Linux;
+using OvirtSpm.Linux.Libvirt;
 using OvirtSpm.Linux.Processes;
 using OvirtSpm.Linux.Watchdogs;
 using OvirtSpm.Node.Auth;
@@ -131,7 +133,10 @@ static class NodeComposition
         live.Settled = libvirt.RestoreDefinitionAsync;
         return new GuestParts(
             tasks, new TaskRecovery(live, tasks, () => node.HasGuests), disks, libvirt,
-            new IdleAttachments(attachments, libvirt, NodeUnit.IsHostStopping));
+            new IdleAttachments(attachments, libvirt, NodeUnit.IsHostStopping),
+            new GuestMigrations(new(
+                attachments, definitions.DiskSources, others, folder, common.Peers.Members, MachineProbe.ProbeAsync,
+                guest => new LibvirtMigration(guest, ThisHost.BootClock))));
     }
 
     static AuthorityKeeper KeepAuthority(NodeParts common, LeaderState leader, NodeAddress address)

@@ -44,19 +44,18 @@ static class MigrationVerbs
         var guest = new Argument<string?>("guest") { Description = "name or UUID of a registered guest", Arity = ArgumentArity.ZeroOrOne };
         var to = new Option<string>("--to") { Description = "name or host id of its next host; by default, the one with most free memory" };
         var via = new Option<string>("--via") { Description = "with --qmp: the address on which that QEMU listens, as tcp:HOST:PORT" };
-        var (transport, qmp, name) = (EvacuateVerb.Transport(), Qmp(), Name());
+        var (options, qmp, name) = (new MigrateVerb(), Qmp(), Name());
         var command = new Command("migrate", "Migrate a running guest to another host. Without libvirt, --qmp names a QEMU that was "
-            + "started here with '-incoming defer', and the source QEMU exits.") { guest, to, transport, qmp, via, name, on, url, json };
+            + "started here with '-incoming defer', and the source QEMU exits.") { guest, to, qmp, via, name, on, url, json };
         command.SetAction((parsed, stop) => (parsed.GetValue(guest), parsed.GetValue(qmp), parsed.GetValue(via)) switch
         {
-            ({ } registered, null, null) when (parsed.GetValue(name) ?? parsed.GetValue(on)) is null => EvacuateVerb.MigrateAsync(
-                CommandContext.Create(parsed.GetValue(json), stop), CommonOptions.UrlOf(parsed, url), registered, parsed.GetValue(to),
-                parsed.GetValue(transport)!, parsed.GetValue(json)),
+            ({ } registered, null, null) when (parsed.GetValue(name) ?? parsed.GetValue(on)) is null => MigrateVerb.RunAsync(
+                CommonOptions.UrlOf(parsed, url), registered, options.RequestOf(parsed, parsed.GetValue(to)), parsed.GetValue(json), stop),
             (null, { } socket, { } address) when parsed.GetValue(to) is null =>
                 TakeOverAsync(parsed, new(socket, parsed.GetValue(name)), address, stop),
             _ => throw Refusal.Invalid("specify a guest and optionally --to or, without libvirt, both --qmp and --via."),
         });
-        return command.In(parsed => parsed.GetValue(qmp) is null ? DomainScope.Home : DomainScope.NamedForGuest);
+        return options.AddTo(command).In(parsed => parsed.GetValue(qmp) is null ? DomainScope.Home : DomainScope.NamedForGuest);
     }
 
     public static Command Settle()

@@ -43,14 +43,6 @@ static class EvacuateVerb
         Description = "how virsh connects to other hosts; ssh by default", DefaultValueFactory = _ => "ssh",
     }.AcceptOnlyFromAmong("ssh", "tls", "tcp");
 
-    /// <summary><c>spm guest migrate GUEST</c>.</summary>
-    public static async Task MigrateAsync(WorkflowContext context, string url, string guest, string? to, string transport, bool asJson)
-    {
-        var outcome = await new GuestMigrations(context, [url], HostLibvirt.InstalledVirsh, transport).MigrateAsync(guest, to?.Trim());
-        var change = outcome.Result == EvacuatedGuest.Stayed ? "already runs on" : "has migrated to";
-        Output.Print(asJson, outcome, PlainText.Line($"guest '{outcome.Guest}' {change} '{outcome.Host}'"));
-    }
-
     /// <summary><c>spm host maintenance HOST off --bring-back</c>.</summary>
     public static async Task BringBackAsync(WorkflowContext context, List<string> nodes, string host, string transport, bool asJson)
     {

@@ -13,6 +13,9 @@ sealed record WorkflowContext(ConnectNode Connect)
     /// <summary>Null unless a node runs an operation on a whole guest.</summary>
     public OwnNode? Own { get; init; }
 
+    /// <summary>The user for whom a node runs the operation; null in a command.</summary>
+    public Api.Http.Caller? Caller { get; init; }
+
     /// <summary>R24: makes the request id of a step. Under a claim, it belongs to the attempt (H35).</summary>
     public Func<string> NewId { get; init; } = () => new RequestIds(0, Guid.NewGuid()).Next();
 

@@ -21,6 +21,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         DeleteGuestSnapshotRequest => "guest-merge",
         RevertGuestRequest => "guest-revert",
         HoldGuestRequest => "guest-restore",
+        MigrateGuestRequest => "guest-migrate",
         _ => null,
     };
 

@@ -158,7 +158,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         {
             CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
             MoveDiskRequest asked => (asked.Disk, asked.To),
-            GuestRequest asked => (guest!.Guest.Name, $"{RequestDigest.Of(asked with { Disk = "" })}"),
+            GuestRequest asked => (guest?.Guest.Name ?? asked.Disk, $"{RequestDigest.Of(asked with { Disk = "" })}"),
             DrainDomainRequest asked => (node.Status().Domain, string.Join(' ', (asked.To ?? []).Order())),
             DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
             _ => (request.Disk, ""),
@@ -233,7 +233,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
     public static WorkflowContext ContextOf(Caller caller, bool waitsForFailover = false)
     {
         ConnectNode asNode = (url, timeout, spm) => new NodeClient(url, timeout, spm: spm) { WaitsForFailover = waitsForFailover };
-        return new((url, timeout, spm) => asNode(url, timeout, spm).For(caller)) { ConnectAsNode = asNode };
+        return new((url, timeout, spm) => asNode(url, timeout, spm).For(caller)) { ConnectAsNode = asNode, Caller = caller };
     }
 
     async Task<T> ForAsync<T>(Caller caller, Func<WorkflowContext, NodeClient, Task<T>> act)

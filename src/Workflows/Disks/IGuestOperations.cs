@@ -7,8 +7,9 @@ interface IGuestOperations
     /// <returns>Null if this host is to run it.</returns>
     Task<TaskReply?> TryForwardAsync(WorkflowContext context, GuestRequest request);
 
+    /// <returns>Null for the migration of a guest that is not registered.</returns>
     /// <exception cref="Refusal">The request is invalid, or the guest is unknown.</exception>
-    Task<GuestRecordReply> CheckAsync(WorkflowContext context, GuestRequest request);
+    Task<GuestRecordReply?> CheckAsync(WorkflowContext context, GuestRequest request);
 
     /// <param name="task">The id that the operation's task would have here.</param>
     /// <returns>The task that already does the same on some host; null if there is none.</returns>

@@ -10,28 +10,6 @@ sealed class GuestMigrations(WorkflowContext context, IReadOnlyList<string> node
     /// <summary>Receives each guest's outcome as soon as it is known.</summary>
     public Action<EvacuatedGuest> Report { get; init; } = _ => { };
 
-    /// <param name="to">Null for the host with the most free memory.</param>
-    public async Task<EvacuatedGuest> MigrateAsync(string name, string? to)
-    {
-        var hosts = await PoolLibvirt.ReadAsync(context, nodes[0], virsh, transport);
-        await using var node = context.Connect(nodes[0]);
-        var guest = (await node.RecordStepAsync(name, new RecordStep.Read())).Record.Guest;
-        if (guest.State is not (DefinitionReply.Running or DefinitionReply.Stopping))
-        {
-            var host = guest.State == DefinitionReply.Saved ? guest.Host : to;
-            throw Refusal.Conflict($"guest '{guest.Name}' is {guest.State}, so it cannot migrate. Start it with "
-                + $"'spm guest start {Shell.Guest(guest.Name, guest.Uuid)} --on {Shell.Word(host ?? "auto")}'.");
-        }
-        await RefuseManagerAsync();
-        var outcome = to is not null && hosts.Find(to).Name == guest.Host ? new(guest.Name, EvacuatedGuest.Stayed) { Host = guest.Host }
-            : await MoveAsync(hosts, guest, to is null ? null : await hosts.RequireReceiverAsync(context, to));
-        if (guest.Home is not null)
-        {
-            await node.SetGuestAsync($"{guest.Uuid}", new() { Home = "" });
-        }
-        return outcome;
-    }
-
     /// <summary>Ends a host's maintenance, and returns the running guests that an evacuation or a restart has taken from it.</summary>
     /// <returns>The host's name, and its guests.</returns>
     public async Task<(string Host, List<EvacuatedGuest> Guests)> BringBackAsync(string host)

@@ -27,8 +27,10 @@ sealed class ClaimTaking(WorkflowContext context, GuestClaim wanted)
     /// <returns>The guest with the claim, or without it if another operation was faster.</returns>
     public async Task<WholeGuest> TryTakeAsync(WholeGuest guest, bool changesDisks)
     {
-        var ended = ClaimRules.RivalsOf(guest.Record.Claims, wanted).ConvertAll(rival => rival.Attempt);
-        if (ended is not [])
+        var rivals = ClaimRules.RivalsOf(guest.Record.Claims, wanted);
+        var ended = rivals.ConvertAll(rival => rival.Attempt);
+        // A migration has no steps on the SPM.
+        if (rivals.Exists(rival => rival.Kind != DiskRunner.SequenceOf(new MigrateGuestRequest())))
         {
             var pool = await PoolDisks.ReadAsync(context);
             var disks = changesDisks ? guest.DiskIds.Select(pool.Find).OfType<PlacedDisk>() : guest.DiskIds.SelectMany(pool.WithId);

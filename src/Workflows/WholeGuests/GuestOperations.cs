@@ -29,7 +29,7 @@ sealed class GuestOperations : IGuestOperations
         }
     }
 
-    public async Task<GuestRecordReply> CheckAsync(WorkflowContext context, GuestRequest request)
+    public async Task<GuestRecordReply?> CheckAsync(WorkflowContext context, GuestRequest request)
     {
         switch (request)
         {
@@ -42,6 +42,13 @@ sealed class GuestOperations : IGuestOperations
                 break;
             case RevertGuestRequest { Snapshot: null } or DeleteGuestSnapshotRequest { Snapshot: null }:
                 throw Refusal.Invalid("specify the snapshot as 'snapshot'.");
+            case MigrateGuestRequest migration:
+                GuestMigration.Check(migration);
+                if (await WholeGuest.TryReadAsync(context, request.Disk) is null)
+                {
+                    return null;
+                }
+                break;
         }
         return (await context.Own!.Definitions.StepAsync(request.Disk, new RecordStep.Check())).Record;
     }
@@ -54,6 +61,11 @@ sealed class GuestOperations : IGuestOperations
 
     public async Task<VolumeReply?> RunAsync(WorkflowContext context, GuestRequest request, string task)
     {
+        if (request is MigrateGuestRequest migration && await WholeGuest.TryReadAsync(context, request.Disk) is null)
+        {
+            await new GuestMigration(context, migration).RunUnregisteredAsync();
+            return null;
+        }
         var record = (await WholeGuest.ReadAsync(context, request.Disk)).Record;
         var claim = ClaimOf(new(context, record), request, task);
         context = context.ForAttempt(claim.Attempt);
@@ -67,7 +79,8 @@ sealed class GuestOperations : IGuestOperations
             }
             guest = await taking.TryTakeAsync(guest, changesDisks: request is not DeleteGuestRequest { Disks: false });
         }
-        var isSettled = false;
+        // A migration has no steps on the SPM.
+        var isSettled = request is MigrateGuestRequest;
         try
         {
             var top = await CarryOutAsync(context, guest, request, claim.Command);
@@ -94,6 +107,8 @@ sealed class GuestOperations : IGuestOperations
             SnapshotGuestRequest snapshot => $"snapshot create --guest {guest.Word} --name {Shell.Word(snapshot.Name.Trim())}",
             DeleteGuestSnapshotRequest merge => $"snapshot delete --guest {guest.Word} {Shell.Name(merge.Snapshot.Trim())}",
             RevertGuestRequest revert => $"snapshot revert --guest {guest.Word} {Shell.Name(revert.Snapshot.Trim())}",
+            MigrateGuestRequest { To: { } to } => $"guest migrate {guest.Word} --to {Shell.Word(to.Trim())}",
+            MigrateGuestRequest => $"guest migrate {guest.Word}",
             _ => $"guest restore DIRECTORY {guest.Word} --in-place",
         };
         return new(DiskRunner.SequenceOf(request)!, (request as HoldGuestRequest)?.Attempt ?? Guid.NewGuid(), $"spm {command}",
@@ -123,6 +138,9 @@ sealed class GuestOperations : IGuestOperations
             case RevertGuestRequest revert:
                 result = await new GuestRevert(context, guest, revert, command).RunAsync();
                 break;
+            case MigrateGuestRequest migration:
+                await new GuestMigration(context, migration).RunAsync(guest);
+                return null;
             case HoldGuestRequest when guest.Attempt is not null:
                 await AwaitRestoreAsync(context, guest, request.Abandoned);
                 break;

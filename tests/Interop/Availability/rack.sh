@@ -105,8 +105,7 @@ boot() {
     [[ ! -e $RACK/next || -e /etc/spm/domains ]] || spm domain attach next --domain "$RACK/next" --yes
     [[ ! -e $RACK/systemd ]] || boot_systemd "$1"
     nodes
-    libvirtd --listen >>/var/log/libvirtd.log 2>&1 &
-    await virsh list
+    libvirt
     [[ ! -e $RACK/cluster ]] || { corosync; pacemakerd >/dev/null 2>&1 & }
     touch /run/booted; sleep infinity & wait
 }
@@ -136,6 +135,11 @@ boot_systemd() {
         'mount -t cgroup2 none /sys/fs/cgroup; exec /lib/systemd/systemd --log-target=null'
 }
 
+libvirt() {
+    setsid libvirtd --listen >>/var/log/libvirtd.log 2>&1 </dev/null &
+    await virsh list
+}
+
 nodes() {
     setsid spm node >>/var/log/node.log 2>&1 </dev/null & echo $! >/run/node.pid
     [[ -e $RACK/next ]] || return 0
@@ -162,11 +166,13 @@ install_host() {
     [[ ! -e $RACK/cluster ]] || chown -R hacluster:haclient {lib,log}/pacemaker
     install "${self%/tests/*}/packaging/libvirt-hook" etc/libvirt/hooks/qemu.d/spm
     # The second hook keeps the firmware state that the guest starts with, before QEMU and swtpm change it.
+    # It also waits for as long as /run/hold exists.
     install /dev/stdin etc/libvirt/hooks/qemu.d/zz <<-'END'
 	#!/bin/sh
 	uuid=$(sed -n 's,.*<uuid>\(.*\)</uuid>.*,\1,p')
 	[ "$2" != prepare ] || cat /var/lib/libvirt/qemu/nvram/"$1"_VARS.fd /var/lib/libvirt/swtpm/"$uuid"/tpm2/tpm2-00.permall 2>/dev/null |
 	    md5sum >"/run/guest/$1.initial"
+	while [ "$2" = prepare ] && [ -e /run/hold ]; do touch /run/held; sleep 0.1; done
 	END
     printf '%s\n' 'cgroup_controllers = [ ]' 'namespaces = [ ]' 'stdio_handler = "file"' 'security_driver = "none"' \
         'remember_owner = 0' 'swtpm_user = "tss"' 'swtpm_group = "tss"' >etc/libvirt/qemu.conf

@@ -6,13 +6,6 @@ namespace OvirtSpm.Interop.Libvirt;
 [Trait("suite", "libvirt")]
 public sealed class TutorialTests(ITestOutputHelper output)
 {
-    /// <summary>libvirt takes a local directory for unshared storage, so this virsh adds <c>--unsafe</c> to a migration.</summary>
-    const string UnsafeVirsh = """
-        mkdir /run/unsafe
-        printf '%s\n' '#!/bin/sh' '[ "$2" != migrate ] || set -- "$@" --unsafe' "exec $(command -v virsh)"' "$@"' >/run/unsafe/virsh
-        chmod +x /run/unsafe/virsh; PATH=/run/unsafe:$PATH
-        """;
-
     /// <summary>What the simulated machines lack: KVM, a network for guests, and a terminal.</summary>
     const string BareMachine = "--virt-type qemu --nonetworks --graphics none --console none --noautoconsole";
 
@@ -107,9 +100,6 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await TypeAsync($"{command} --force");
                 await pool.ActiveOnlyOnAsync(null);
                 await pool.B.RefusedAsync("spm disk delete web >&2", "guest 'web' on", "--yes");
-                break;
-            case ["spm", "guest", "migrate", ..]:
-                await TypeAsync($"{(isLun ? "" : UnsafeVirsh)}\n{command} --transport tcp".TrimStart());
                 break;
             case ["spm", "host", "confirm-dead", var dead]:
                 await pool.B.DoAsync(Write(2, 4));

@@ -15,6 +15,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     /// <summary>What a node in a script has not got.</summary>
     static readonly string[] refused =
     [
+        "postDefinitionMigration", "postTunnels", "getTunnel", "deleteTunnel",
         "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
         "postChannelFinish", "deleteChannel", "postTransferDelegation", "postDefinitionClones", "postDefinitionSnapshots",
         "postDefinitionSnapshotDeletion", "postDefinitionRevert", "postTransferMemory", "postTransferVolumeContent",

@@ -157,6 +157,10 @@ public sealed class RouteRoleTests
         Operator POST /v1/definitions/{guest}/snapshot-deletion
         Admin POST /v1/definitions/{guest}/revert
         Admin POST /v1/definitions/{guest}/clones
+        Admin POST /v1/definitions/{guest}/migration
+        Admin POST /v1/tunnels
+        Admin GET /v1/tunnels/{tunnel}/{stream}
+        Member DELETE /v1/tunnels/{tunnel}
         Admin POST /v1/definitions/{guest}/deletion
         Admin POST /v1/definitions/{guest}/restore
         Admin POST /v1/definitions/{guest}/steps

@@ -1,0 +1,65 @@
+using System.Net.Sockets;
+
+namespace OvirtSpm.Guests.Migrations;
+
+/// <summary>G12: the source's end of a tunnel. libvirt itself connects to both sockets, so only root needs to reach them.</summary>
+/// <param name="beforeCut">Runs before libvirt learns that its connection has ended.</param>
+sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCut) : IAsyncDisposable
+{
+    readonly CancellationTokenSource closed = new();
+    readonly List<Task> streams = [];
+
+    /// <summary>Why the destination has not opened a stream. libvirt would only report a closed socket.</summary>
+    public string? Failure { get; private set; }
+
+    /// <returns>The path of a socket that accepts one connection.</returns>
+    public string Listen(string stream)
+    {
+        MigrationHost.CreateSocketFolder(id);
+        var path = MigrationHost.SocketOf(id, stream);
+        var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        listener.Bind(new UnixDomainSocketEndPoint(path));
+        listener.Listen(1);
+        streams.Add(CarryAsync(listener, stream));
+        return path;
+    }
+
+    public Task CutAsync() => closed.CancelAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await CutAsync();
+        await Task.WhenAll(streams);
+        closed.Dispose();
+    }
+
+    async Task CarryAsync(Socket listener, string stream)
+    {
+        try
+        {
+            using (listener)
+            {
+                await using var local = new NetworkStream(await listener.AcceptAsync(closed.Token), ownsSocket: true);
+                await CarryAsync(local, stream);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // libvirt has not connected.
+        }
+    }
+
+    async Task CarryAsync(NetworkStream local, string stream)
+    {
+        try
+        {
+            await using var remote = await destination.OpenAsync(id, stream, closed.Token);
+            await MigrationStreams.JoinAsync(local, remote, closed.Token);
+        }
+        catch (Exception failed) when (failed is Refusal or HttpRequestException or IOException or SocketException)
+        {
+            Failure ??= failed.GetBaseException().Message;
+        }
+        await (stream == MigrationStreams.Libvirt ? beforeCut() : Task.CompletedTask);
+    }
+}
