@@ -60,6 +60,10 @@ static class Advice
         $"If that host has failed, run 'spm host fence {Shell.Word(host)}'. If it cannot be fenced, power it off and run "
         + $"'spm host confirm-dead {Shell.Word(host)}'";
 
+    /// <summary>R65: the state of a host that has withdrawn, and the way back.</summary>
+    public static string Withdrawn(string host) =>
+        $"'{host}' has lost its storage, and has withdrawn from this domain. Repair its paths, move its other guests away, and reboot it";
+
     public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host)
     {
         var limit = allowed is [] ? $"it is unknown which host has the devices and directories of guest '{guest}'. If '{host}' has them"

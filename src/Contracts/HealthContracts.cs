@@ -85,7 +85,7 @@ public static class ProblemCode
         NoSpm = "no-spm", NoSuccessor = "no-successor", Election = "election", InterimSpm = "interim-spm",
         HostLostWithDisks = "host-lost-with-disks", HostLost = "host-lost", NodeStopped = "node-stopped", NoHostId = "no-host-id",
         Restarting = "restarting", Maintenance = "maintenance", Unreachable = "unreachable", FencingFailed = "fencing-failed",
-        FenceUnready = "fence-unready",
+        FenceUnready = "fence-unready", HostWithdrawn = "host-withdrawn",
         FencedHostRuns = "fenced-host-runs", Watchdog = "watchdog", LateWrite = "late-write", Clock = "clock", Versions = "versions",
         GuestPaused = "guest-paused", ExtendRefused = "extend-refused", GuestUnstartable = "guest-unstartable", Guest = "guest",
         GuestInterrupted = "guest-interrupted", RestartUnready = "restart-unready", MigrationBlocked = "migration-blocked",

@@ -54,7 +54,7 @@ public sealed record ConfirmDeadRequest(string Name);
 /// <param name="Repaired">How many damaged parts of the activation map were rewritten.</param>
 public sealed record ConfirmDeadReply(int HostId, string Name, IReadOnlyList<int> Cleared, int Repaired);
 
-/// <summary>Power a host off through its fence agent, and release the volumes that were active on it.</summary>
+/// <summary>Have a host without storage withdraw, or power it off, and release the volumes that were active on it.</summary>
 /// <param name="Force">Fence the host even if it still shows signs of life on the storage or the network.</param>
 public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<FenceHostReply>
 {
@@ -63,11 +63,41 @@ public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<
 
     /// <summary>Fence the host only if its fence agent reports that it is already off.</summary>
     public bool OnlyIfOff { get; init; }
+
+    /// <summary>Only ask the host to withdraw, and never power it off. Without force, it may end only these guests.</summary>
+    public IReadOnlyList<Guid>? Withdraw { get; init; }
 }
 
 /// <param name="Volumes">The number of volumes released; 0 if the host was already fenced.</param>
 /// <param name="Problem">Why the host was not powered on again.</param>
-public sealed record FenceHostReply(int HostId, string Name, int Volumes, string? Problem = null);
+public sealed record FenceHostReply(int HostId, string Name, int Volumes, string? Problem = null)
+{
+    /// <summary>True if the host has withdrawn from the domain, and has kept its power; otherwise null.</summary>
+    public bool? Withdrawn { get; init; }
+}
+
+/// <summary>The SPM asks a host that has lost its storage to end its use of the domain until its next boot.</summary>
+/// <param name="Boot">The boot whose volumes the SPM will release.</param>
+/// <param name="Guests">The host refuses if anything but these guests uses the domain there. Null if an operator has asked.</param>
+public sealed record WithdrawRequest(Guid Boot, IReadOnlyList<Guid>? Guests = null);
+
+/// <param name="Withdrawn">No write of that boot can be issued or is in flight any more.</param>
+/// <param name="Why">Why the host has not withdrawn.</param>
+public sealed record WithdrawReply(bool Withdrawn, string? Why = null)
+{
+    /// <summary>The reason of a refusal that rests on <see cref="HasStorage"/>.</summary>
+    internal const string StorageWorks = "STORAGE_WORKS";
+
+    /// <summary>The host has just read the domain's storage.</summary>
+    public bool HasStorage { get; init; }
+
+    /// <summary>The runs that had ended on the host without a failure, which it could not record.</summary>
+    public IReadOnlyList<UnsavedStop> Stops { get; init; } = [];
+}
+
+/// <param name="Down">Why a guest that should run is down; null if it was stopped on purpose.</param>
+/// <param name="Memory">Where the host has the guest's saved memory; null if it has none.</param>
+public sealed record UnsavedStop(Guid Guest, Guid Run, string? Down = null, string? Memory = null);
 
 /// <summary>Remove a host that is stopped or dead from the pool, so that its name and host id can be used again.</summary>
 /// <param name="Host">The name or host id of the host to remove.</param>

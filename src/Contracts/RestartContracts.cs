@@ -16,7 +16,11 @@ public sealed record RestartRequest(Guid Run, string Host)
 }
 
 /// <param name="OnlyIfOff">H22: a host that has power is left alone.</param>
-public sealed record FenceOrder(string Host, bool OnlyIfOff);
+public sealed record FenceOrder(string Host, bool OnlyIfOff)
+{
+    /// <summary>R65: the host is only asked to withdraw, and may end only these guests.</summary>
+    public IReadOnlyList<Guid>? Withdraw { get; init; }
+}
 
 public enum RestartOutcome
 {

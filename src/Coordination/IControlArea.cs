@@ -39,8 +39,8 @@ interface IControlArea : IHostIds, IDisposable
 
     JournalPlace Journal { get; }
 
-    /// <summary>R57: raised when a read shows that the storage has gone back in time.</summary>
-    RevertAlarm Revert { get; }
+    /// <summary>Raised when a read shows that the storage has gone back in time (R57), or when this host withdraws (R65).</summary>
+    HaltAlarm Halt { get; }
 
     /// <summary>Whether the storage itself rejects writes from a host that has been replaced, so that no watchdog is needed.</summary>
     bool RefusesLateWrites => false;

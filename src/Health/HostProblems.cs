@@ -17,6 +17,7 @@ static class HostProblems
         {
             var problem = pool.ConditionOf(host) switch
             {
+                _ when pool.HasWithdrawn(host.HostId) => null,
                 HostCondition.Lost => Lost(pool, host),
                 HostCondition.Stopped or HostCondition.Restarting when IsOffNetwork(pool, host) => Lost(pool, host),
                 HostCondition.Stopped => Stopped(pool, host),
@@ -35,8 +36,8 @@ static class HostProblems
     static IEnumerable<ProblemReply> WithoutHostId(PoolState pool) =>
         from report in pool.Reports
         where PoolState.ConditionOf(report.Status) == HostCondition.WithoutHostId
-        // A node that waits for an old one states that cause itself.
-        where report.Warnings.All(warning => warning.Code != ProblemCode.Versions)
+        // A node that waits for an old one, or has withdrawn, states that cause itself.
+        where report.Warnings.All(warning => warning.Code is not (ProblemCode.Versions or ProblemCode.HostWithdrawn))
         let name = report.Status.Name
         select new ProblemReply(
             ProblemCode.NoHostId, Severity.Critical, $"'{name}' does not hold its host id",

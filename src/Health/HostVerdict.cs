@@ -24,6 +24,7 @@ static class HostVerdict
         return pool.ConditionOf(host) switch
         {
             _ when host.Kind == "other" => new("other", Severity.Warning, $"another program has this host id, which is {host.State}"),
+            _ when pool.HasWithdrawn(host.HostId) => new("fenced", Severity.Warning, "it has withdrawn after losing its storage"),
             HostCondition.Unknown => new("unknown", Severity.Unknown, "this node has just started"),
             HostCondition.Lost when host.State == "dead" => new("dead", loss, disks),
             HostCondition.Lost when host.Fenced == true => new("fenced", Severity.Warning),

@@ -9,7 +9,7 @@ static class Incidents
         (
             [
                 ProblemCode.NoSpm, ProblemCode.HostLost, ProblemCode.HostLostWithDisks, ProblemCode.NodeStopped, ProblemCode.NoHostId,
-                ProblemCode.Unchecked,
+                ProblemCode.Unchecked, ProblemCode.HostWithdrawn,
             ],
             [
                 ProblemCode.NoSpm, ProblemCode.NoSuccessor, ProblemCode.HostLostWithDisks, ProblemCode.Unchecked, ProblemCode.Unreachable,

@@ -14,6 +14,7 @@ static class NodeProblems
         [ProblemCode.FencedHostRuns] = ("a fenced host is still running", "spm events --kind host-fenced"),
         [ProblemCode.GuestInterrupted] = ("a guest is not known to run", "spm guest list --all"),
         [ProblemCode.HostLost] = ("a host with guests has stopped renewing its host id", "spm guest list --all"),
+        [ProblemCode.HostWithdrawn] = ("a host has withdrawn after losing its storage", "spm host list"),
         [ProblemCode.GuestPaused] = ("a guest is paused", "spm guest list --on HOST"),
         [ProblemCode.ExtendRefused] = ("a disk cannot get space", "spm guest list --on HOST"),
         [ProblemCode.GuestUnstartable] = ("a host would refuse to start a guest", "spm guest list --all"),
@@ -106,14 +107,15 @@ static class NodeProblems
         var (title, command) = kinds.GetValueOrDefault(code, kinds[ProblemCode.Node]);
         // The SPM reports these for the whole pool.
         var isOfPool = code is ProblemCode.Space or ProblemCode.MetadataSize or ProblemCode.Volumes or ProblemCode.FencingFailed
-            or ProblemCode.GuestInterrupted or ProblemCode.RestartUnready or ProblemCode.HostLost;
+            or ProblemCode.GuestInterrupted or ProblemCode.RestartUnready or ProblemCode.HostLost or ProblemCode.HostWithdrawn;
         var text = pool.Names.Apply(warning.Text);
+        var withdrawn = pool.Hosts.Where(host => code == ProblemCode.HostWithdrawn && host.HostId == warning.HostId);
         return new ProblemReply(
             code, SeverityOf(warning, pool), TitleOf(warning, reporters[0]) ?? title, isOfPool ? text : $"on {Words.Names(hosts)}: {text}",
             command.Replace("HOST", Shell.Word(hosts[0]), StringComparison.Ordinal))
         {
             Warning = isOfPool ? null : text,
-            Hosts = isOfPool ? [] : hosts,
+            Hosts = isOfPool ? [.. withdrawn.Select(pool.NameOf)] : hosts,
             Guests = warning.Guest is { } guest ? [guest] : [],
             Disks = [.. (warning.Volumes ?? []).Select(pool.Names.Find).OfType<string>().Distinct()],
         };

@@ -69,6 +69,10 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
     /// <summary>A node that has changed its host id leaves its name on the former one.</summary>
     public HostReply? Find(string? name) => Hosts.Where(host => host.Name == name).MinBy(ConditionOf);
 
+    /// <summary>R65: the SPM reports that, and so does the host itself.</summary>
+    public bool HasWithdrawn(int host) =>
+        Reports.Exists(report => report.Warnings.Any(warning => warning.Code == ProblemCode.HostWithdrawn && warning.HostId == host));
+
     public HostAnswer? AnswerOf(HostReply host) =>
         host.HostId == Own.Status.HostId ? new HostAnswer(Own, null) : Answers.GetValueOrDefault(host.HostId);
 

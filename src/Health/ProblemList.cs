@@ -8,6 +8,12 @@ static class ProblemList
     public static HealthReply Of(PoolState pool)
     {
         var problems = AllOf(pool);
+        if (pool.Own.Warnings.Any(warning => warning.Code == ProblemCode.HostWithdrawn && warning.HostId == pool.Own.Status.HostId))
+        {
+            // R65: this host no longer follows the pool, so it would take the others for lost.
+            var own = problems.First(problem => problem.Code == ProblemCode.HostWithdrawn);
+            return HealthReply.Of([own with { Severity = Severity.Critical }]);
+        }
         // R57: the missing SPM, host ids and volumes are then only its consequences, and their remedies would mislead.
         var reverts = problems.FindAll(problem => problem.Code == ProblemCode.StorageReverted);
         var isInUseAgain = pool.Reports.Exists(report =>

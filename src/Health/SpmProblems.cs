@@ -99,7 +99,12 @@ static class SpmProblems
         {
             return (NoSuccessor.Explain(names), NoSuccessor.Remedy(first), names);
         }
-        var absent = others.ConvertAll(host => host.Name);
+        var absent = others.Where(host => !pool.HasWithdrawn(host.HostId)).Select(host => host.Name).ToList();
+        if (absent is [])
+        {
+            var withdrawn = others.ConvertAll(host => host.Name);
+            return ($"the others have withdrawn. Repair the paths of {Words.Names(withdrawn)}, and reboot", "spm host list", withdrawn);
+        }
         return ($"{NoSuccessor.Explain([])} on {Words.Names(absent)}", "systemctl start spm-node", absent);
     }
 

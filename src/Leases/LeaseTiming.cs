@@ -69,6 +69,9 @@ public sealed record LeaseTiming
     /// <summary>6 T + W − 0.5 s: the shortest time from a crash of the holder to the next grant.</summary>
     public TimeSpan FailoverAtBest => HostDead - RenewalInterval - RenewalPause;
 
+    /// <summary>T for a new domain on NFS. A host is then dead at about the time at which the server revokes its locks.</summary>
+    public static int IoSecondsForNfs(int leaseSeconds) => Math.Clamp(leaseSeconds / 10, 2, 10);
+
     public static TimeSpan ExpiryOf(TimeSpan ioTimeout) => 8 * ioTimeout;
 
     public static TimeSpan JoinFreeOf(TimeSpan ioTimeout) => 2 * ioTimeout;

@@ -229,7 +229,7 @@ public sealed class DeviceLane : IDataDevice, IDisposable
         if (request.Changes && device.AreWritesStopped())
         {
             request.Buffer?.Release();
-            return Task.FromException(RevertAlarm.StoppedWrite(Name));
+            return Task.FromException(HaltAlarm.StoppedWrite(Name));
         }
 
         lock (guard)

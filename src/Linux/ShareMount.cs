@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.RegularExpressions;
 using OvirtSpm.Linux.Processes;
 
@@ -46,6 +47,29 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
         return mounts.Where(mount => IsBelow(directory, mount.Point)).Select((mount, at) => (mount, at)).OrderBy(one => one.mount.Point.Length).ThenBy(one => one.at).Select(one => one.mount).LastOrDefault()
             ?? throw Refusal.Unavailable($"{directory}: the kernel lists no mount that contains it. "
                 + "In a chroot, make the root a mount point first: 'mount --bind ROOT ROOT'.");
+    }
+
+    /// <summary>The lease time of the NFS server, in seconds; null on another file system, or if the kernel does not show it.</summary>
+    public int? ReadLeaseSeconds() => IsNfs ? LeaseSecondsIn(File.ReadLines("/proc/self/mountstats")) : null;
+
+    /// <param name="mountStats">Lines of <c>/proc/self/mountstats</c>.</param>
+    public int? LeaseSecondsIn(IEnumerable<string> mountStats)
+    {
+        var (isOwn, seconds) = (false, (int?)null);
+        foreach (var line in mountStats)
+        {
+            if (line.Split(' ') is ["device", _, "mounted", "on", var point, ..])
+            {
+                // A later mount hides an earlier one at the same place.
+                isOwn = Unescape(point) == Point;
+                seconds = isOwn ? null : seconds;
+            }
+            else if (isOwn && LeaseTime().Match(line) is { Success: true } lease)
+            {
+                seconds = int.Parse(lease.Groups[1].Value, CultureInfo.InvariantCulture);
+            }
+        }
+        return seconds;
     }
 
     /// <summary>The mount point that holds a path, and one that should hold it but is not mounted.</summary>
@@ -102,4 +126,7 @@ sealed partial record ShareMount(string Point, string FileSystem, string Source,
 
     [GeneratedRegex(@"\\([0-7]{3})")]
     private static partial Regex Octal();
+
+    [GeneratedRegex(@"^\s*nfsv4:.*,lease_time=([1-9][0-9]{0,5})\b")]
+    private static partial Regex LeaseTime();
 }

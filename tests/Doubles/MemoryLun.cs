@@ -133,7 +133,7 @@ sealed class MemoryLun : ILun
     {
         if (areWritesStopped)
         {
-            throw Coordination.RevertAlarm.StoppedWrite(Path);
+            throw Coordination.HaltAlarm.StoppedWrite(Path);
         }
         if (BeforeWrite is { } hook)
         {

@@ -21,7 +21,7 @@ public sealed class RevertedShareTests
         await Record.ExceptionAsync(() => spm.AskAsync(new DeleteVolumeRequest(kept.Volume)));
         await spm.StopAsync();
 
-        Assert.True(spm.Domain.Revert.IsRaised);
+        Assert.True(spm.Domain.Halt.IsRaised);
         Assert.Contains(await share.ListAsync(), volume => volume.Volume == kept.Volume);
         await Assert.ThrowsAsync<IOException>(() => spm.Domain.Share.CreateFolderAsync("another"));
         await Assert.ThrowsAsync<IOException>(() => spm.Domain.Ids.WriteAsync(0, new byte[spm.Domain.SectorSize]).AsTask());
@@ -44,13 +44,13 @@ public sealed class RevertedShareTests
         await spm.StopAsync();
         using var follower = await FileDomain.OpenAsync(new LinuxShare(share.Path));
         Assert.Null(await follower.DetectMoveAsync());
-        Assert.False(follower.Revert.IsRaised);
+        Assert.False(follower.Halt.IsRaised);
 
         Directory.Move(share.Path, share.Beside("newer"));
         Directory.Move(snapshot.Path, share.Path);
         await follower.DetectMoveAsync();
 
-        Assert.True(follower.Revert.IsRaised);
+        Assert.True(follower.Halt.IsRaised);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class RevertedShareTests
         await spm.CreateAsync();
         await spm.StopAsync();
 
-        Assert.False(spm.Domain.Revert.IsRaised);
+        Assert.False(spm.Domain.Halt.IsRaised);
         Assert.Equal(3, (await share.ListAsync()).Count);
     }
 

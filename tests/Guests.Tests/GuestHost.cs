@@ -101,6 +101,8 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
     /// <summary>Every request to the LUN fails.</summary>
     public bool HasLostStorage { get; set; }
 
+    public bool HasWithdrawn => new WithdrawalFile(directory).Read()?.Boot == Boot;
+
     /// <summary>A probe of the machine gets "network unreachable".</summary>
     public bool HasNoRoute { get; set; }
 
@@ -351,9 +353,15 @@ sealed class GuestHost(GuestWorld world, int id, string directory) : IVolumeServ
         {
             AskHost = (url, request) => PeerAt(url).AskAsync(request), Power = world.Power, OffWatch = off,
             Claims = world.Power is null ? DiskClaims.WithoutFencing
-                : new(fences.TryAsync) { CanFence = CanFence, IsOff = other => off?.IsOff(other) == true },
+                : new(fences.TryAsync)
+                {
+                    CanFence = CanFence, IsOff = other => off?.IsOff(other) == true, ProbeAsync = world.Power.ProbeAsync,
+                },
         };
-        var node = new HostNode(membership, leader, volumes, guests, clock, log) { History = world.Events };
+        var node = new HostNode(membership, leader, volumes, guests, clock, log)
+        {
+            History = world.Events, WithdrawalStore = new WithdrawalFile(directory),
+        };
         _ = off?.RunAsync(node.Loops, CancellationToken.None);
         return node;
     }

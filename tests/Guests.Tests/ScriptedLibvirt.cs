@@ -138,6 +138,15 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public Task DestroyAsync(Guid guest) => Release(Exit("destroyed")!);
 
+    public bool TryKill(Guid guest, string name)
+    {
+        if (Exit("crashed") is { } killed)
+        {
+            _ = Release(killed).ContinueWith(hook => hook.Exception, TaskContinuationOptions.ExecuteSynchronously);
+        }
+        return true;
+    }
+
     public Task ShutDownAsync(Guid guest)
     {
         OnButton?.Invoke();

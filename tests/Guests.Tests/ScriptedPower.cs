@@ -22,9 +22,13 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
 
     public Task<HostSign> ProbeAsync(HostRecord host) => Task.FromResult(Find(host) switch
     {
-        { Answers: true, HasLostStorage: true } => HostSign.HasLostStorage,
+        { Answers: true, HasWithdrawn: true, Service: not null } => HostSign.HasWithdrawn,
+        { Answers: true, HasLostStorage: true, Service: not null } => HostSign.HasLostStorage,
         var machine => machine.Sign,
     });
+
+    public Task<WithdrawReply> WithdrawAsync(HostRecord host, WithdrawRequest request) => Find(host).Answers
+        ? Find(host).CallAsync(node => node.Hosts.WithdrawAsync(request)) : Task.FromResult(new WithdrawReply(false, "it does not answer"));
 
     public bool IsConfigured => true;
 
@@ -51,6 +55,8 @@ sealed class ScriptedPower(GuestWorld world) : IHostFence
     sealed class Level(ScriptedPower power, GuestHost host) : IPowerLevel
     {
         public int Number => 1;
+
+        public HostSwitch Switch => throw new NotSupportedException("these hosts have no separate networks");
 
         public string ReadSettings() => host.Name;
 

@@ -16,6 +16,23 @@ public sealed class ShareMountTests
     ];
 
     [Theory]
+    [InlineData("/srv/nas/pool", 20)]
+    [InlineData("/srv/own", null)]
+    [InlineData("/srv/old", null)]
+    public void The_lease_time_is_that_of_the_visible_mount(string directory, int? seconds)
+    {
+        string[] statistics =
+        [
+            "device nas:/hidden mounted on /srv/nas with fstype nfs4 statvers=1.1", "\tnfsv4:\tbm0=0xfd,lease_time=90,lease_expired=0",
+            "device nas:/export mounted on /srv/nas with fstype nfs4 statvers=1.1", "\tnfsv4:\tbm0=0xfd,lease_time=20,lease_expired=0",
+            "device nas:/own mounted on /srv/own with fstype nfs4 statvers=1.1", "\tnfsv4:\tbm0=0xfd,sessions,pnfs=not configured",
+            "device nas:/other mounted on /srv/other with fstype nfs4 statvers=1.1", "\tnfsv4:\tbm0=0xfd,lease_time=30,lease_expired=0",
+        ];
+
+        Assert.Equal(seconds, ShareMount.Of(directory, Mounts, []).LeaseSecondsIn(statistics));
+    }
+
+    [Theory]
     [InlineData("/srv/nas/pool", "nfs4", "NFS", null)]
     [InlineData("/srv/nasty", "ext4", "LOCALFS", null)]
     [InlineData("/srv/old", "nfs", "NFS", "NFS 3")]

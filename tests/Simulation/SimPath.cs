@@ -21,6 +21,9 @@ internal sealed class SimPath(int host, SimDisk disk, SimScheduler scheduler, IC
 
     public bool IsDown { get; private set; }
 
+    /// <summary>multipath has given up: each new request fails at once. Those that are out may still land.</summary>
+    public bool IsFailing { get; set; }
+
     public bool IsQuiet => queued.Count + held.Count == 0;
 
     /// <summary>One I/O in so many takes up to <see cref="StuckMilliseconds"/>; 0 means none does.</summary>
@@ -78,6 +81,12 @@ internal sealed class SimPath(int host, SimDisk disk, SimScheduler scheduler, IC
 
     public ValueTask Issue(SimIo io)
     {
+        if (IsFailing)
+        {
+            Fail(io, "no path");
+            return new ValueTask(io.Answer.Task);
+        }
+
         io.IssuedTicks = scheduler.NowTicks;
         var t = Traffic;
         if (io.IsWrite)

@@ -62,6 +62,9 @@ sealed partial class NodeClient
 
     public Task<DefinitionReply> RereadAsync(string guest) => SendAsync<DefinitionReply>(HttpMethod.Get, $"{Definition(guest)}/record");
 
+    public Task<WithdrawReply> WithdrawAsync(WithdrawRequest request) =>
+        SendAsync<WithdrawReply>(HttpMethod.Post, "v1/withdrawal", request, once: true);
+
     public Task<RestartRoomReply> RestartRoomAsync() => SendAsync<RestartRoomReply>(HttpMethod.Get, "v1/restart-room");
 
     public Task<FitReply> FitAsync(FitRequest request) => SendAsync<FitReply>(HttpMethod.Post, "v1/fit", request, once: true);

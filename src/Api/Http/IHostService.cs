@@ -10,6 +10,9 @@ interface IHostService
     /// <summary>R32: whether the node at this address accepts a connection from this host.</summary>
     Task<bool> CanConnectAsync(string? url) => Task.FromResult(false);
 
+    /// <inheritdoc cref="WithdrawRequest"/>
+    Task<WithdrawReply> WithdrawAsync(WithdrawRequest request) => throw Refusal.Unsupported("a local domain has no other hosts.");
+
     /// <summary>On the SPM: hands the role over, and returns the successor.</summary>
     Task<HandOverReply> HandOverAsync(HandOverRequest request);
 

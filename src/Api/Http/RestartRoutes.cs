@@ -27,6 +27,8 @@ static class RestartRoutes
             Audit.Suppress(http.HttpContext);
             return Target().FitAsync(request);
         });
+        app.MapPost("/v1/withdrawal", Role.Member, "withdrawal from the domain",
+            (WithdrawRequest request) => node.Hosts.WithdrawAsync(request));
         app.MapPost("/v1/definitions/{guest}/restart", Role.Member, "guest restart '{guest}'",
             async (string guest, RestartRequest request, HttpRequest http) =>
             {

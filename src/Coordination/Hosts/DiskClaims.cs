@@ -18,6 +18,12 @@ sealed class DiskClaims(Func<int, Task<bool>> tryFence)
     /// <summary>R59: whether this node has proven that the host with an id is off.</summary>
     public Func<int, bool> IsOff { get; init; } = _ => false;
 
+    /// <summary>R64: whether this node has found that the host with an id hangs.</summary>
+    public Func<int, bool> IsHung { get; init; } = _ => false;
+
+    /// <summary>R65: asks a host's node whether it has lost its host id.</summary>
+    public Func<HostRecord, Task<HostSign>> ProbeAsync { get; init; } = _ => Task.FromResult(HostSign.Unknown);
+
     /// <summary>H20: the caller, and whatever it calls, fences no host until the result is disposed of.</summary>
     public static IDisposable Suspend() => suspension.Value = new Suspension();
 

@@ -14,6 +14,9 @@ enum HostSign
     /// <summary>The host's node replies, but does not hold its host id. Only a fence asks the node.</summary>
     HasLostStorage,
 
+    /// <summary>R65: the host's node replies that it has withdrawn. Only a fence asks the node.</summary>
+    HasWithdrawn,
+
     /// <summary>The host accepts or refuses the connection.</summary>
     Answers,
 }

@@ -50,9 +50,9 @@ sealed class MemberRecordStore(IControlArea controlArea)
     public async Task<bool> IsClosedAsync(int host, ulong generation) =>
         await ReadAsync(host) is { Newest: { IsClosed: true } closed } && closed.Generation >= generation;
 
-    /// <summary>R58: whether this generation has promised to renew its host id every second.</summary>
-    public async Task<bool> BeatsAsync(int host, ulong generation) =>
-        await ReadAsync(host) is { Newest: { Beats: true } record } && record.Generation == generation;
+    /// <returns>The record with the promises of R58 and R64; null if this generation has not written one.</returns>
+    public async Task<MemberRecord?> OfGenerationAsync(int host, ulong generation) =>
+        await ReadAsync(host) is { Newest: { } record } && record.Generation == generation ? record : null;
 
     async Task<RecordCopies<MemberRecord>> ReadAsync(int host)
     {

@@ -10,7 +10,8 @@ namespace OvirtSpm.Formats.SpmVolume;
 ///   0 u64 magic "SPMMEMB\n"   8 u32 version 1    12 u32 CRC-32C of the sector
 ///  16 u64 sequence number    24 u64 generation of the host id's lease
 ///  32 16B pool uuid          48 16B machine id
-///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 1024 beats)
+///  64 u16 host id   66 u16 state (1 member, 2 closed)   68 u32 flags (1 speaks TLS, 2 refuses plain HTTP, 1024 beats,
+///     2048 has separate networks)
 ///  72 32B SHA-256 of the node key's SubjectPublicKeyInfo   104 32B the same for its next key, or zero
 /// 136 u16 messaging port   138 u8 address bytes   139 u8 protocol (1)   140 u8 other hosts that it reaches   141..143 zero
 /// 144 64B address            208.. ignored, so that the record can grow
@@ -36,7 +37,11 @@ public sealed record MemberRecord(
     /// <summary>R58: this generation renews its host id every second from now on (flag 1024).</summary>
     public bool Beats { get; init; }
 
+    /// <summary>R64: no single failure cuts the host off from both the storage and the other hosts (flag 2048).</summary>
+    public bool HasSeparateNetworks { get; init; }
+
     private const uint BeatsFlag = 1024;
+    private const uint SeparateNetworksFlag = 2048;
     private const ushort Member = 1;
     private const ushort Closed = 2;
     private const byte Protocol = 1;
@@ -69,7 +74,8 @@ public sealed record MemberRecord(
         BinaryPrimitives.WriteUInt16LittleEndian(sector[64..], (ushort)Host);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[66..], IsClosed ? Closed : Member);
         BinaryPrimitives.WriteUInt32LittleEndian(
-            sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (Beats ? BeatsFlag : 0));
+            sector[68..], (SpeaksTls ? TlsFlag : 0) | (RefusesPlain ? NoPlainFlag : 0) | (Beats ? BeatsFlag : 0)
+            | (HasSeparateNetworks ? SeparateNetworksFlag : 0));
         Convert.FromHexString(Key).CopyTo(sector[KeyOffset..]);
         Convert.FromHexString(NextKey).CopyTo(sector[NextKeyOffset..]);
         BinaryPrimitives.WriteUInt16LittleEndian(sector[136..], (ushort)Port);
@@ -112,7 +118,7 @@ public sealed record MemberRecord(
             return RecordError.BadField;
         }
 
-        record = parsed with { Beats = (flags & BeatsFlag) != 0 };
+        record = parsed with { Beats = (flags & BeatsFlag) != 0, HasSeparateNetworks = (flags & SeparateNetworksFlag) != 0 };
         return RecordError.None;
     }
 

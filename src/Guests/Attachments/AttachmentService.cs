@@ -37,9 +37,10 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
 
     public void RefuseUnready(bool needsHostId)
     {
-        if (needsHostId && host.Membership.ControlArea.Revert.IsRaised)
+        if (needsHostId && host.Membership.ControlArea.Halt.IsRaised)
         {
-            throw Refusal.Unavailable($"{host.Membership.ControlArea.Path} has gone back in time. 'spm health' shows how to recover.");
+            var area = host.Membership.ControlArea;
+            throw Refusal.Unavailable($"{area.Path} {area.Halt.Cause}. 'spm health' shows how to recover.");
         }
         if (!IsReady || needsHostId && !host.Membership.IsValid)
         {

@@ -156,7 +156,7 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         {
             _ when !writes => DiskUseReply.Elsewhere,
             _ when own.Exists(one => one.WasYielded) => DiskUseReply.Superseded,
-            _ when status == "io-error" || !host.Membership.IsValid || host.Membership.ControlArea.Revert.IsRaised =>
+            _ when status == "io-error" || !host.Membership.IsValid || host.Membership.ControlArea.Halt.IsRaised =>
                 "its storage has paused it, as 'spm health' explains",
             _ when own.Exists(disks.IsInTask) => "a task is running on it, as 'spm task list' shows",
             _ => null,

@@ -54,6 +54,10 @@ interface ILibvirtDomains
     /// <summary>Kills the guest's QEMU.</summary>
     Task DestroyAsync(Guid guest);
 
+    /// <summary>Sends SIGKILL to the guest's QEMU without libvirt, which then logs a crash.</summary>
+    /// <returns>False if the QEMU runs, and has not got the signal.</returns>
+    bool TryKill(Guid guest, string name);
+
     /// <summary>Presses the guest's power button.</summary>
     Task ShutDownAsync(Guid guest);
 

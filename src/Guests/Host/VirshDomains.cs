@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Xml.Linq;
 using OvirtSpm.Coordination;
+using OvirtSpm.Linux.Processes;
 
 namespace OvirtSpm.Guests.Host;
 
@@ -46,6 +47,17 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
     public Task ResumeAsync(Guid guest) => Virsh.RunAsync("resume", $"{guest}");
 
     public Task DestroyAsync(Guid guest) => Virsh.RunAsync("destroy", $"{guest}");
+
+    public bool TryKill(Guid guest, string name)
+    {
+        if (LibvirtFiles.PidOf(Root, name) is not { } pid || ProcessIdentity.Of(pid) is not { } qemu)
+        {
+            return true;
+        }
+        // The pid file outlasts its QEMU while libvirt is stopped, and another process may have that pid.
+        var isQemu = File.ReadAllText($"/proc/{pid}/cmdline").Contains($"\0-uuid\0{guest}\0", StringComparison.Ordinal);
+        return !isQemu || qemu.Signal(Native.SIGKILL) || !qemu.IsAlive;
+    }
 
     public Task ShutDownAsync(Guid guest) => Virsh.RunAsync("shutdown", $"{guest}");
 

@@ -26,6 +26,7 @@ sealed class GuestRestarts
         loop = new RestartLoop(host, store, silence, survey);
         readiness = new ReadinessWatch(host, survey, room);
         Halted = new HaltedGuests(disks, sources, others, runs, folder);
+        Withdrawn = new WithdrawnGuests(disks, store, runs, folder);
         stale = new StaleGuests(host, store, runs, HeldDisks);
         Running = new RunningGuests(host, sources, Fit, folder);
         stranded = new StrandedGuests(disks, store, Running, Fit, folder);
@@ -42,6 +43,8 @@ sealed class GuestRestarts
     public HeldDisks HeldDisks { get; }
 
     public HaltedGuests Halted { get; }
+
+    public WithdrawnGuests Withdrawn { get; }
 
     public IRestartTarget Target { get; }
 

@@ -10,7 +10,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     public static readonly TimeSpan FenceWait = TimeSpan.FromSeconds(20);
 
     readonly LiveHost host = disks.Host;
-    readonly ConcurrentDictionary<FenceOrder, SharedRun<Task<string?>>> fences = [];
+    readonly ConcurrentDictionary<(string Host, bool OnlyIfOff, bool MaySwitch), SharedRun<Task<string?>>> fences = [];
 
     /// <summary>Covers all domains of this host. Their fences run together, so that each finds the host still off.</summary>
     public async Task<List<DiskHolder>> AllAsync(DomainXml portable, FenceOrder? fence)
@@ -57,7 +57,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
         {
             return "the file server has not revoked its locks yet";
         }
-        var running = fences.GetOrAdd(order, _ => new()).Join(() => FenceAsync(order));
+        var running = fences.GetOrAdd((order.Host, order.OnlyIfOff, order.Withdraw is null), _ => new()).Join(() => FenceAsync(order));
         try
         {
             return await running.WaitAsync(FenceWait, host.Clock);
@@ -72,7 +72,7 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
     {
         try
         {
-            await host.Spm().AskAsync(new FenceHostRequest { Host = order.Host, OnlyIfOff = order.OnlyIfOff });
+            await host.Spm().AskAsync(new FenceHostRequest { Host = order.Host, OnlyIfOff = order.OnlyIfOff, Withdraw = order.Withdraw });
             return null;
         }
         catch (Exception refused) when (Defects.IsExpected(refused))

@@ -35,15 +35,15 @@ sealed class HostSilence(LiveHost host)
         List<string> signature = [];
         foreach (var view in Views)
         {
-            var isOff = host.Volumes.Claims.IsOff(view.Id);
-            var presence = isOff ? Presence.Silent : await PresenceOfAsync(view);
-            signature.Add($"{view.Id} {view.Generation} {presence} {isOff}");
+            var (isOff, isHung) = (host.Volumes.Claims.IsOff(view.Id), host.Volumes.Claims.IsHung(view.Id));
+            var presence = isOff || isHung ? Presence.Silent : await PresenceOfAsync(view);
+            signature.Add($"{view.Id} {view.Generation} {presence} {isOff} {isHung}");
             if (await RecordOfAsync(view) is { Url.Length: > 0 } record)
             {
                 hosts.Add(new(view.Id, record.Name, record.Url, presence)
                 {
                     Record = record, Generation = view.Generation, IsInMaintenance = record.Maintenance, IsOff = isOff,
-                    IsSeen = isOff || IsSeen(view),
+                    IsHung = isHung, IsSeen = isOff || isHung || IsSeen(view),
                 });
             }
         }

@@ -38,8 +38,9 @@ static class RestartPlan
         return decisions;
     }
 
+    /// <param name="admitted">The guests that a target has admitted.</param>
     /// <returns>Null if the host must not be fenced.</returns>
-    public static FenceOrder? FenceOf(RestartSite site, string holder)
+    public static FenceOrder? FenceOf(RestartSite site, string holder, IReadOnlyCollection<Guid> admitted)
     {
         if (site.Find(holder) is not { Presence: Presence.Silent, ShowsLife: false } host || MayBeBooting(site, host))
         {
@@ -50,10 +51,22 @@ static class RestartPlan
         {
             return null;
         }
+        if (host.HasLostStorage)
+        {
+            var order = new FenceOrder(holder, OnlyIfOff: true) { Withdraw = [.. MarkedOn(site, holder).Select(guest => guest.Guest)] };
+            return host.IsGone || StrandedOn(site, holder, admitted) is [] ? order : null;
+        }
         // H22: one switch may carry both the storage and the management network.
         var members = site.Hosts.Where(one => one.Presence != Presence.Left).ToList();
         return new FenceOrder(holder, OnlyIfOff: 2 * members.Count(one => one.Presence == Presence.Silent) > members.Count);
     }
+
+    /// <summary>R65: the names of the marked guests that a withdrawal would end, although no host would start them.</summary>
+    public static List<string> StrandedOn(RestartSite site, string holder, IReadOnlyCollection<Guid> admitted) =>
+        [.. MarkedOn(site, holder).Where(guest => !guest.IsStopWanted && !admitted.Contains(guest.Guest)).Select(guest => guest.Name)];
+
+    static IEnumerable<WantedGuest> MarkedOn(RestartSite site, string holder) => site.Guests.Where(
+        guest => guest is { IsMarked: true, IsOpen: true } && (guest.Host == holder || guest.Writers?.Contains(holder) == true));
 
     static bool MayBeBooting(RestartSite site, HostStanding host) =>
         host is { Presence: Presence.Silent, IsSeen: false, IsGone: false } && site.SteadyFor < BootTime;
@@ -71,6 +84,10 @@ static class RestartPlan
         // Only the last host has the saved memory, and autostart means no other host.
         var staysHome = guest.Down == DownCause.Saved || !guest.IsMarked;
         var (targets, whyNot) = placement.Place(staysHome ? guest with { Hosts = [guest.Host] } : guest);
+        if (whyNot is not null && guest.IsOpen && site.Find(guest.Host) is { HasLostStorage: true, IsGone: false })
+        {
+            return new(guest, standing, [], $"{whyNot}. It resumes when the paths of '{guest.Host}' to the storage return");
+        }
         return new(guest, standing, targets, whyNot is null ? null : $"{whyNot}. {StartAdvice(guest)}");
     }
 
@@ -126,8 +143,11 @@ static class RestartPlan
                 ? $"'{guest.Host}' gets {BootTime.TotalMinutes:0} minutes to boot. {StartAdvice(guest)}" : null;
         }
         var holders = (guest.Writers ?? [guest.Host]).Select(site.Find).OfType<HostStanding>();
-        return holders.FirstOrDefault(host => MayBeBooting(site, host)) is { } booting
-            ? $"'{booting.Name}' has not been seen since the SPM's storage returned, so it gets {BootTime.TotalMinutes:0} minutes to boot"
-            : null;
+        if (holders.FirstOrDefault(host => MayBeBooting(site, host)) is not { } late)
+        {
+            return null;
+        }
+        return $"'{late.Name}' has not been seen since the SPM's storage returned, so it gets {BootTime.TotalMinutes:0} minutes to "
+            + (late.HasLostStorage ? "regain its own" : "boot");
     }
 }

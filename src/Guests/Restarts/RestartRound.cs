@@ -1,17 +1,20 @@
 using System.Collections.Concurrent;
 using OvirtSpm.Coordination;
+using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>Carries out the decisions of one <see cref="RestartPlan"/>.</summary>
 sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> nodeOf)
 {
-    const int StartsPerHost = 4;
+    /// <summary>Each start occupies one of libvirtd's 20 workers, and the running guests need the others for their watermarks.</summary>
+    const int StartsPerHost = 16;
 
     /// <summary>A guest that has waited for longer no longer holds up those of later orders.</summary>
     static readonly TimeSpan OrderWait = TimeSpan.FromMinutes(2);
 
     readonly ConcurrentDictionary<int, SemaphoreSlim> turns = [];
+    readonly HashSet<Guid> admitted = [];
 
     /// <summary>A fence has released disks, so another survey can find the evidence for their guests.</summary>
     public bool HasFenced { get; private set; }
@@ -27,6 +30,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
             results.AddRange(sameOrder.Zip(replies));
             awaited ??= results.Where(HoldsUpLaterOrders).Select(one => one.Decision.Guest).FirstOrDefault();
         }
+        admitted.UnionWith(results.Where(one => one.Reply?.Outcome == RestartOutcome.Waits).Select(one => one.Decision.Guest.Guest));
         var refusals = await FenceAsync(results);
         return [.. results.Select(one => Conclude(one.Decision, one.Reply, refusals)).OfType<RestartDecision>()];
     }
@@ -58,7 +62,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         {
             foreach (var holder in reply?.Holders ?? [])
             {
-                if (seen.Add(holder) && RestartPlan.FenceOf(site, holder.Host) is { } order)
+                if (seen.Add(holder) && RestartPlan.FenceOf(site, holder.Host, admitted) is { } order)
                 {
                     fences.Add((decision, order));
                 }
@@ -123,6 +127,12 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
         if (site.Find(holder.Host) is { IsInMaintenance: true, Presence: not Presence.Renewing })
         {
             return decision with { Why = $"{held}, and is not fenced in maintenance mode. {Advice.ReleaseHost(holder.Host)}" };
+        }
+        if (site.Find(holder.Host) is { HasLostStorage: true, IsGone: false }
+            && RestartPlan.StrandedOn(site, holder.Host, admitted) is [_, ..] stranded)
+        {
+            var why = $"{held}, and has not withdrawn, because no host would start {Words.Named("guest", stranded)}";
+            return decision with { Why = $"{why}. {Advice.ReleaseHost(holder.Host)}" };
         }
         return decision with { Why = refusals[holder.Host].FirstOrDefault() is { } refusal ? $"{held}: {refusal.Why}" : held };
     }

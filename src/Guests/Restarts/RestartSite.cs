@@ -6,7 +6,7 @@ enum Presence
 {
     Renewing,
 
-    /// <summary>Its host id is held, and has not changed for 3 T + 0.5 s, or it is proven off.</summary>
+    /// <summary>Its host id is held, and has not changed for 3 T + 0.5 s, or it is proven off, or it hangs.</summary>
     Silent,
 
     /// <summary>Its node has released the host id. Its guests may still run.</summary>
@@ -28,6 +28,12 @@ sealed record HostStanding(int Id, string Name, string Url, Presence Presence)
 
     /// <summary>R59: it is proven off, which no sign of life from before can contradict.</summary>
     public bool IsOff { get; init; }
+
+    /// <summary>R64: it has just fallen silent on its separate networks. Another domain takes longer to notice that.</summary>
+    public bool IsHung { get; init; }
+
+    /// <summary>R65: its node answers that it has lost its host id. It does not show life, but must not be powered off.</summary>
+    public bool HasLostStorage { get; init; }
 
     /// <summary>H29: its boot is fenced, or it is confirmed dead.</summary>
     public bool IsGone { get; init; }

@@ -46,9 +46,12 @@ sealed class RestartSurvey(
                 return await WithRoomAsync(member);
             }
             var (renewing, gone) = await elsewhere;
-            var showsLife = !member.IsOff && (renewing.Contains(member.Name) || await machine.ProbeAsync(member.Url) == HostSign.Answers);
+            var showsLife = member is { IsOff: false, IsHung: false }
+                && (renewing.Contains(member.Name) || await machine.ProbeAsync(member.Url) == HostSign.Answers);
             var isGone = await silence.IsGoneAsync(member) || !showsLife && gone.Contains(member.Name);
-            return member with { ShowsLife = showsLife, IsGone = isGone };
+            var hasLostStorage = showsLife && member.Presence == Presence.Silent
+                && await host.Volumes.Claims.ProbeAsync(member.Record!) is HostSign.HasLostStorage or HostSign.HasWithdrawn;
+            return member with { ShowsLife = showsLife && !hasLostStorage, HasLostStorage = hasLostStorage, IsGone = isGone };
         }
     }
 

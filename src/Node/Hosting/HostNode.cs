@@ -82,6 +82,11 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
 
     public RevertHalt Halt => field ??= new RevertHalt(ControlArea, volumes, guests, RevertRecord, log);
 
+    public IWithdrawalStore? WithdrawalStore { get; init; }
+
+    public Withdrawal Withdrawal =>
+        LazyInitializer.EnsureInitialized(ref field, () => new(membership, volumes, WithdrawalStore, clock, log));
+
     /// <summary>R41: whether the host's main domain has the newest pool version. Only a further domain has to ask.</summary>
     public Func<Task<bool>> HasMainRisen { get; init; } = () => Task.FromResult(true);
 
@@ -154,8 +159,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         using var running = CancellationTokenSource.CreateLinkedTokenSource(stop);
         if (RevertRecord?.Read() is { } evidence)
         {
-            ControlArea.Revert.Raise(evidence);
+            ControlArea.Halt.Raise(evidence);
         }
+        Withdrawal.Restore();
         var halting = Halt.RunAsync(Loops, running.Token).NoteDefects("the halt after a revert");
         try
         {
@@ -163,6 +169,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             {
                 // The watch outlasts the request to stop, because a stopping node still serves its volumes.
                 _ = volumes.WatchForFenceAsync(running.Token).NoteDefects("watching for this boot's fence");
+                _ = Withdrawal.RunAsync(running.Token).NoteDefects("withdrawing from the domain");
                 await RunToEndAsync(joined, stop);
             }
         }
@@ -190,7 +197,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             : $"watchdog: {membership.Guard.Watchdog.Name}, armed while this node is SPM; "
                 + $"resets this machine within {membership.ControlArea.Timing.WatchdogTimeout.TotalSeconds:0} s of a missed deadline");
         await membership.RefreshRecordsAsync();
-        await (ControlArea.Revert.IsRaised ? Task.CompletedTask : volumes.RestoreAsync());
+        await (ControlArea.Halt.IsRaised ? Task.CompletedTask : volumes.RestoreAsync());
         guests.Restore();
         HasGuests = true;
         var first = true;
@@ -200,9 +207,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         while (!stop.IsCancellationRequested)
         {
             await moves.RefuseMovedAsync();
-            if (ControlArea.Revert.IsRaised)
+            if (ControlArea.Halt.IsRaised)
             {
-                // R57: the node stays only to report the problem, and to keep its guests paused.
+                // R57, R65: the node stays only to report the problem, and to keep its guests from writing.
                 restartingSince = null;
                 await PauseAsync(RejoinPause, stop);
                 continue;
@@ -239,6 +246,9 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                 break;
             }
             log.Info($"host id {membership.Identity.HostId} held, generation {membership.Generation}");
+            // R58: the renewals begin at once, because a host that adopts many volumes must not seem silent.
+            using var renewing = new CancellationTokenSource();
+            var lost = moves.RenewAsync(membership.Keeper!, renewing);
             try
             {
                 foreach (var note in await volumes.AdoptAsync(membership.Generation))
@@ -253,6 +263,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
             }
             catch (Refusal refusal)
             {
+                renewing.Cancel();
+                await lost;
                 await membership.LeaveServingAsync();
                 if (first)
                 {
@@ -272,7 +284,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
                 joined();
                 first = false;
             }
-            await ServeAsync(moves, stop);
+            await ServeAsync(lost, renewing, stop);
             await dropping;
         }
         // A node that stops without its host id serves its volumes until it exits.
@@ -321,10 +333,8 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         return true;
     }
 
-    async Task ServeAsync(MoveWatch moves, CancellationToken stop)
+    async Task ServeAsync(Task<LeaseLost> lost, CancellationTokenSource renewing, CancellationToken stop)
     {
-        using var renewing = new CancellationTokenSource();
-        var lost = moves.RenewAsync(membership.Keeper!, renewing);
         var succession = Peers is { } peers ? new Succession(membership, peers, clock) : null;
         var role = new SpmRole(volumes, membership, clock, log, succession, Health)
         {
@@ -338,7 +348,7 @@ sealed class HostNode(Membership membership, LeaderState leader, IHostedPool vol
         var clearing = TendAsync(serving.Token);
         await role.RunAsync(lost, stop);
         serving.Cancel();
-        if (ControlArea.Revert.IsRaised)
+        if (ControlArea.Halt.IsRaised)
         {
             await lost;
             return;

@@ -15,6 +15,8 @@ sealed class HostService(HostNode node) : IHostService
 
     public Task<HandOverNoticeReply> HandleNoticeAsync(HandOverNotice notice) => Role.HandleNoticeAsync(notice);
 
+    public Task<WithdrawReply> WithdrawAsync(WithdrawRequest request) => node.Withdrawal.WithdrawAsync(request);
+
     public Task<bool> CanConnectAsync(string? url) => NodeSocket.AcceptsAsync(url);
 
     public async Task<HandOverReply> HandOverAsync(HandOverRequest request)

@@ -1,4 +1,5 @@
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.VolumeOps.Terms;
 
 namespace OvirtSpm.Node.Hosting;
@@ -59,6 +60,16 @@ interface IHostedPool : ITakeover
     /// <summary>R57: takes the volumes away from their guests, where the kind of storage allows that. It may be repeated.</summary>
     /// <exception cref="IOException">A volume could not be taken away.</exception>
     Task AbandonAsync();
+
+    /// <summary>R65: ends all I/O of this boot's guests.</summary>
+    /// <returns>False if the call must be repeated, because a write is still in flight.</returns>
+    /// <exception cref="IOException">A volume could not be taken away.</exception>
+    Task<bool> CutOffAsync() => Task.FromResult(false);
+
+    /// <summary>R65: sets how this host, as the SPM, records the stops of a host that has withdrawn.</summary>
+    void RecordStopsWith(WithdrawnGuests guests)
+    {
+    }
 
     /// <summary>Closes any remaining exports. Called last, when the node process is about to exit.</summary>
     Task HangUpAsync();

@@ -11,14 +11,14 @@ sealed class MoveWatch(
     Membership membership, IHostedPool volumes, TimeProvider clock, Func<bool> isLeading,
     Func<Func<Task<LeaseLost>>, Task<LeaseLost>> runRenewals)
 {
-    readonly RevertAlarm revert = membership.ControlArea.Revert;
+    readonly HaltAlarm halt = membership.ControlArea.Halt;
     string? moved;
 
     /// <exception cref="Refusal">The special volumes have moved.</exception>
     public async Task RefuseMovedAsync()
     {
         // The check also detects a revert, after which the node has to keep running.
-        if (!revert.IsRaised && (moved ??= await CheckAsync()) is not null && !revert.IsRaised)
+        if (!halt.IsRaised && (moved ??= await CheckAsync()) is not null && !halt.IsRaised)
         {
             throw Refusal.Damaged(
                 $"{membership.ControlArea.Path}: {moved}. This node is stopping and writes nothing more to the old location. "
@@ -35,12 +35,12 @@ sealed class MoveWatch(
         {
             // Check every T, twice per renewal. A check that hangs must not hide the loss of the host id.
             var check = volumes.TermDetectsMoves && isLeading() ? Task.FromResult<string?>(null) : CheckAsync();
-            var first = await Task.WhenAny(ended, check, revert.Raised);
-            if (revert.IsRaised)
+            var first = await Task.WhenAny(ended, check, halt.Raised);
+            if (halt.IsRaised)
             {
                 keeper.Deadline.Close();
                 renewing.Cancel();
-                return new LeaseLost(LeaseLostReason.Reverted, "the storage has been reverted");
+                return new LeaseLost(LeaseLostReason.Reverted, $"the storage {halt.Cause}");
             }
             if (first == ended)
             {
@@ -51,7 +51,7 @@ sealed class MoveWatch(
                 renewing.Cancel();
                 return new LeaseLost(LeaseLostReason.Moved, moved);
             }
-            await Task.WhenAny(ended, revert.Raised, Pause.ForAsync(membership.ControlArea.Timing.IoTimeout, clock, renewing.Token));
+            await Task.WhenAny(ended, halt.Raised, Pause.ForAsync(membership.ControlArea.Timing.IoTimeout, clock, renewing.Token));
             if (ended.IsCompleted || renewing.IsCancellationRequested)
             {
                 return await ended;

@@ -47,6 +47,11 @@ sealed class NodeService : INodeService
             .On((AuthorityRequest _) => Task.FromResult(node.RemoteAuth?.Trusted ?? throw Refusal.Unavailable(
                 "this node does not have the pool's CA key yet. Try again in a few seconds; 'spm status' reports any problem.")));
         GuestParts = guestParts?.Invoke(this);
+        if (GuestParts?.Libvirt.Definitions.Restarts.Withdrawn is { } withdrawn)
+        {
+            node.Withdrawal.Guests = withdrawn;
+            node.Volumes.RecordStopsWith(withdrawn);
+        }
     }
 
     IControlArea ControlArea => node.ControlArea;
@@ -180,7 +185,7 @@ sealed class NodeService : INodeService
 
     public Task<ActivateVolumeReply> ActivateAsync(string reference, bool readOnly, bool exclusive = false)
     {
-        RefuseReverted();
+        RefuseHalted();
         Task<ActivateVolumeReply> OnceAsync() => node.Volumes.ActivateAsync(reference, readOnly, exclusive);
         return hooks.ActivateAsync(
             reference, this, IsActive, () => GuestParts?.Recovery.ActivateAsync(reference, OnceAsync) ?? OnceAsync(),
@@ -212,7 +217,7 @@ sealed class NodeService : INodeService
 
     public async Task<string?> RedirectToLeaderAsync(string? volumeActiveHere = null)
     {
-        RefuseReverted();
+        RefuseHalted();
         if (volumeActiveHere is not null && await node.Volumes.IsActiveHereAsync(volumeActiveHere))
         {
             return null;
@@ -245,10 +250,10 @@ sealed class NodeService : INodeService
     HookedPool Leading() => new(node.Pool
         ?? throw Refusal.NotLeader("this node is not the SPM, or its deadline has passed. Try again: the request then goes to the new SPM."), hooks, this);
 
-    /// <summary>R57: other refusals would tell the caller to wait for a failover.</summary>
-    void RefuseReverted()
+    /// <summary>R57, R65: other refusals would tell the caller to wait for a failover.</summary>
+    void RefuseHalted()
     {
-        if (node.Halt.Problem is { } problem)
+        if ((node.Halt.Problem ?? node.Withdrawal.Problem) is { } problem)
         {
             throw Refusal.Conflict($"{problem}.");
         }

@@ -20,6 +20,10 @@ static class NodeWarnings
             // The remedies of all other warnings presume a node that takes part in the pool.
             return [new WarningReply(Bad, reverted) { Code = ProblemCode.StorageReverted }];
         }
+        if (node.Withdrawal.Problem is { } withdrawn)
+        {
+            return [new WarningReply(Care, withdrawn) { Code = ProblemCode.HostWithdrawn, HostId = node.Membership.Identity.HostId }];
+        }
         var warnings = new List<WarningReply>();
         var (watchdog, starved) = (node.Membership.Guard.Watchdog, refused?.Warnings() ?? []);
         if (watchdog.IsUnsafe)

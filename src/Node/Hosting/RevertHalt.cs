@@ -18,17 +18,19 @@ sealed class RevertHalt(IControlArea area, IHostedPool volumes, GuestService gue
     public Func<string, bool> OnlyReads { get; set; } = _ => false;
 
     /// <summary>The cause and the way on; null while the storage has not been reverted.</summary>
-    public string? Problem => area.Revert.IsRaised ? Describe(area.Revert.Raised.Result) : null;
+    public string? Problem => IsReverted ? Describe(area.Halt.Raised.Result) : null;
+
+    bool IsReverted => area.Halt is { IsRaised: true, IsWithdrawal: false };
 
     public async Task RunAsync(BackgroundLoops loops, CancellationToken stop)
     {
-        await ((Task)area.Revert.Raised).WaitAsync(stop)
+        await ((Task)area.Halt.Raised).WaitAsync(stop)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        if (!area.Revert.IsRaised)
+        if (!IsReverted)
         {
             return;
         }
-        var evidence = await area.Revert.Raised;
+        var evidence = await area.Halt.Raised;
         record?.Write(evidence);
         log.Error(Describe(evidence));
         var abandoning = Task.CompletedTask;

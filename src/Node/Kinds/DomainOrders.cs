@@ -18,6 +18,13 @@ sealed record NewDomain(
 
     public int PoolVersion => IsFurther ? Superblock.SecondVersion : Superblock.NewestVersion;
 
+    /// <summary>The lease time from which <see cref="IoTimeoutSeconds"/> was derived; null if it was not.</summary>
+    public int? LeaseSeconds { get; private init; }
+
+    /// <summary>Derives the I/O timeout from an NFS server's lease time, unless the user has chosen it.</summary>
+    public NewDomain WithLease(int? seconds) => seconds is { } lease && !Typed.Contains("--io-timeout")
+        ? this with { IoTimeoutSeconds = LeaseTiming.IoSecondsForNfs(lease), LeaseSeconds = lease } : this;
+
     /// <summary>The domain that <c>spm init</c> and <c>spm domain attach --create</c> create.</summary>
     /// <param name="takeover">The takeover mode on a LUN; null for quick.</param>
     /// <param name="watchdogSeconds">Null for the default of the kind.</param>

@@ -8,4 +8,14 @@ sealed record HostPreparation(string Location, bool NeedsWatchdog = false)
     public IReadOnlyList<string[]> Plan { get; init; } = [];
 
     public Action Apply { get; init; } = () => { };
+
+    /// <summary>R64: every path to the LUN is Fibre Channel or SAS.</summary>
+    public bool HasSeparateNetworks { get; init; }
+
+    /// <summary>The lease time of the NFS server on which a new domain is to be stored.</summary>
+    public int? LeaseSeconds { get; init; }
+
+    /// <summary>For storage that needs no preparation.</summary>
+    public static HostPreparation Of(string given) =>
+        new(given.Contains(':') && !Path.Exists(given) ? given : Path.TrimEndingDirectorySeparator(Path.GetFullPath(given)));
 }

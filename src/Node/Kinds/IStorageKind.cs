@@ -21,8 +21,7 @@ interface IStorageKind
     /// <summary>Plans the changes to this host. Writes nothing.</summary>
     /// <param name="given">The location; for a new domain, null chooses one if the kind can.</param>
     /// <param name="isNew">The domain has yet to be created.</param>
-    Task<HostPreparation> PrepareHostAsync(string? given, int? sectorSize, bool isNew) => Task.FromResult(new HostPreparation(
-        given!.Contains(':') && !Path.Exists(given) ? given : Path.TrimEndingDirectorySeparator(Path.GetFullPath(given))));
+    Task<HostPreparation> PrepareHostAsync(string? given, int? sectorSize, bool isNew) => Task.FromResult(HostPreparation.Of(given!));
 
     /// <summary>Completes an interrupted <c>spm domain remove</c>, after which <see cref="Find"/> may no longer see a domain.</summary>
     /// <returns>False if no interrupted removal was found at this address.</returns>

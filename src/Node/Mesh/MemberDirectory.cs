@@ -41,6 +41,9 @@ sealed class MemberDirectory(
         _ => null,
     };
 
+    /// <inheritdoc cref="MemberRecord.HasSeparateNetworks"/>
+    public bool HasSeparateNetworks { get; init; }
+
     public int Place { get; private set; }
 
     public Candidate Own => Candidate.Own(membership);
@@ -207,7 +210,10 @@ sealed class MemberDirectory(
             MemberRecord? written = null;
             await membership.PublishMemberAsync(sequence => written = new MemberRecord(
                 controlArea.Superblock.Pool, self.Host, self.Generation, sequence, membership.Identity.MachineId, key, address, port,
-                reached, NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded) { Beats = membership.Keeper!.Beats });
+                reached, NextKey: nextKey, SpeaksTls: speaksTls, RefusesPlain: Tls.IsNeeded)
+            {
+                Beats = membership.Keeper!.Beats, HasSeparateNetworks = HasSeparateNetworks,
+            });
             if (written is not null)
             {
                 lock (gate)

@@ -14,6 +14,9 @@ sealed record HostSettings(string Lun, string? Name, string Listen, string Watch
 
     static readonly JsonSerializerOptions indented = new(WireJson.Options) { WriteIndented = true };
 
+    /// <summary>R64: null for the default, which is false.</summary>
+    public bool? SeparateNetworks { get; init; }
+
     public string Format() => JsonSerializer.Serialize(this, indented) + "\n";
 
     /// <exception cref="Refusal">This host has settings already.</exception>

@@ -69,6 +69,7 @@ static class NodeComposition
             Clones = new CloneGuard(membership, url => hosts.At(url).AskAsync(new ShowLeasesRequest()), ThisHost.BootClock),
             DataPath = parts.DataPath, Sleep = sleepGate, SleepWatch = sleepWatch, RemoteAuth = authority,
             RevertRecord = new RevertRecord(controlArea.Uuid, [options.State, sockets], log),
+            WithdrawalStore = controlArea.RefusesLateWrites ? null : new WithdrawalFile(sockets),
             HasMainRisen = () => HasMainRisenAsync(options), IsRestarting = options.IsRestarting, RunRenewals = RenewalThread.RunAsync,
         };
         metrics.Readings = page.OncePerScrape(() => Read(node));

@@ -100,6 +100,10 @@ sealed class NodeOptions
     [Description("this host receives the marked guests of a host that has failed")]
     public bool RestartGuests { get; set; }
 
+    /// <summary>R64: this host's promise that silence on both networks means a hang.</summary>
+    [Description("no single failure cuts this host off from both the LUN and the other hosts, so it is fenced sooner if it hangs")]
+    public bool SeparateNetworks { get; set; }
+
     /// <summary>R26: <c>logind</c> or <c>none</c>. By default, logind is used if it is available.</summary>
     public string? Sleep { get; set; }
 

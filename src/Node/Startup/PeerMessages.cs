@@ -54,7 +54,10 @@ sealed class PeerMessages(MeshService mesh, NetworkWatch network) : IPeerMessage
     {
         // Hosts authenticate with the same keys on both transports.
         var directory = new MemberDirectory(
-            controlArea, membership, role, ThisHost.BootClock, SpeaksTls(options, address), refusesPlain: !options.InsecureListen);
+            controlArea, membership, role, ThisHost.BootClock, SpeaksTls(options, address), refusesPlain: !options.InsecureListen)
+        {
+            HasSeparateNetworks = options.SeparateNetworks,
+        };
         var key = NodeKey.Open(options.State, membership.Identity.MachineId);
         var members = new MemberKeys(key, directory, new RefusedPeers(metrics, ThisHost.BootClock, log).Note);
         var http = new HttpClusterTransport(

@@ -89,7 +89,7 @@ sealed class SharedRuntime : IDomainRuntime
         _ = service.GuestParts?.RunAsync(ending.Token).NoteDefects("the services for guests");
         var running = RunNodeAsync(ready, ending.Token);
         // R57: the node will not join, and the units that are ordered after it must not wait for that.
-        _ = area.Revert.Raised.ContinueWith(_ => ready(), TaskScheduler.Default);
+        _ = area.Halt.Raised.ContinueWith(_ => ready(), TaskScheduler.Default);
         var stopped = Task.Delay(Timeout.InfiniteTimeSpan, ThisHost.BootClock, stop);
         var cause = await Task.WhenAny(running, stopped, kind.MustRestart);
         if (cause == stopped)

@@ -23,8 +23,11 @@ static class DoctorVerb
             try
             {
                 var options = NodeSettings.Read(parsed, file);
+                // Storage that hangs delays both.
+                var restarts = RestartTimeCheck.RunAsync(options, node);
                 findings.AddRange(await MachineCheck.RunAsync(options, StorageKinds.Find));
                 findings.AddRange(await FenceCheck.RunAsync(options, node));
+                findings.AddRange(await restarts);
                 findings.AddRange(MailCheck.Run(HookFolder.DefaultFolder, program => ProcessRunner.Find(program, "/usr/bin")));
             }
             catch (Refusal wrong)

@@ -24,7 +24,8 @@ static class DomainCreateVerb
     };
     static readonly Option<int> ioTimeout = new("--io-timeout")
     {
-        Description = "I/O timeout in seconds; all lease timeouts are derived from it",
+        Description = "I/O timeout in seconds; all lease timeouts are derived from it. On NFS, the default is a tenth of the server's "
+            + "lease time",
         DefaultValueFactory = _ => 10,
     };
     static readonly Option<int> watchdog = new("--watchdog-timeout")

@@ -71,20 +71,17 @@ static class HostCommands
     static Command Fence()
     {
         var yes = new Option<bool>("--yes") { Description = "do not prompt for confirmation" };
-        var command = new Command("fence", "Power a host off through its fence agent, release its volumes, and power it on if it was on.")
-            { host, yes, url, json };
+        var command = new Command("fence", "Release a host's volumes. A host that has lost its storage withdraws from it. Any other is "
+            + "powered off through its fence agent, and on again if it was on.") { host, yes, url, json };
         command.SetAction(async parsed =>
         {
             var which = parsed.GetValue(host)!;
-            if (!parsed.GetValue(yes) && !Confirms($"Power off host {which}, with all its guests? [y/N] "))
+            if (!parsed.GetValue(yes) && !Confirms($"End the guests of host {which}, and power it off if necessary? [y/N] "))
             {
                 throw Refusal.Invalid($"host {which} was not fenced. Confirm with --yes.");
             }
-            // Allow for four agent calls (status, off, status, on), and for observing the host id for 3 T (R39).
-            await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(5));
-            var reply = await node.AskAsync(new FenceHostRequest(Force: true) { Host = which });
-            Print(parsed, reply, $"'{reply.Name}' (host id {reply.HostId}) was fenced: {reply.Volumes} "
-                + $"{(reply.Volumes == 1 ? "volume" : "volumes")} released{(reply.Problem is { } why ? $". It is still off: {why}" : "")}");
+            var reply = await OperatorFence.RunAsync(which, CommonOptions.UrlOf(parsed, url));
+            Print(parsed, reply, OperatorFence.Describe(reply));
         });
         return command.In(DomainScope.Home);
 

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
+using OvirtSpm.Linux;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Domains;
@@ -66,13 +67,19 @@ sealed class AttachPlan(
         var kind = StorageKinds.Named(found?.Kind ?? choice.Kind, address.Given);
         var preparation = await kind.PrepareHostAsync(address.Given, address.SectorSize, choice.Creates);
         var wanted = NewDomain.ForSite(
-            kind, home.IoTimeoutSeconds > 0 ? home.IoTimeoutSeconds : 10,
+            kind, home.IoTimeoutSeconds > 0 && !IsOnNfs(home) ? home.IoTimeoutSeconds : 10,
             home.Kind == "block" && kind.Name == "block" ? home.WatchdogTimeoutSeconds : null) with { IsFurther = true };
+        wanted = wanted.WithLease(preparation.LeaseSeconds);
         var watchdog = choice.Config is not null && choice.Watchdog is null ? new(options.Watchdog, options.Watchdog)
             : !preparation.NeedsWatchdog ? new("none", "not needed")
             : WatchdogSharing.Plan(choice.Watchdog, found?.IoTimeoutSeconds ?? wanted.IoTimeoutSeconds,
                 found?.WatchdogTimeoutSeconds ?? wanted.WatchdogTimeoutSeconds, attached);
         (options.Lun, options.Uuid, options.Watchdog) = (preparation.Location, found?.Domain, watchdog.Setting);
+        if (choice.Config is null)
+        {
+            // R64: the home domain's promise is about the paths to its own LUN.
+            options.SeparateNetworks = preparation.HasSeparateNetworks;
+        }
         Derive(options, choice, host, LocalDomain.Is(kind.Name));
         return new(choice, host, kind, preparation, NodeSettings.Checked(options), choice.Creates ? wanted : null, watchdog)
         {
@@ -111,6 +118,9 @@ sealed class AttachPlan(
         restarted.ForEach(domain => services.Run(domain.Unit, ["start"]));
         return services.Steps;
     }
+
+    /// <summary>The I/O timeout of such a domain suits only its own server.</summary>
+    static bool IsOnNfs(DomainReply domain) => domain.Kind == "file" && ShareMount.Of(domain.Lun).IsNfs;
 
     static void Check(AttachChoice choice, HostDomains host)
     {

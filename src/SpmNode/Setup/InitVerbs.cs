@@ -31,7 +31,11 @@ static class InitVerbs
         {
             Description = "an empty LUN or a directory that every host will share; optional if there is only one empty LUN",
         };
-        var ioTimeout = new Option<int>("--io-timeout") { Description = "I/O timeout in seconds", DefaultValueFactory = _ => 10 };
+        var ioTimeout = new Option<int>("--io-timeout")
+        {
+            Description = "I/O timeout in seconds; on NFS, the default is a tenth of the server's lease time",
+            DefaultValueFactory = _ => 10,
+        };
         var watchdogTimeout = new Option<int>("--watchdog-timeout")
         {
             Description = "seconds within which the watchdog resets a hung host; 0 for no watchdog (unsafe)",
@@ -43,7 +47,8 @@ static class InitVerbs
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, takeover, config, sectorSize, yes, json,
         };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
-            Choice(parsed, parsed.GetValue(lun)) with { IoTimeoutSeconds = parsed.GetValue(ioTimeout),
+            Choice(parsed, parsed.GetValue(lun)) with {
+                IoTimeoutSeconds = parsed.GetResult(ioTimeout) is { Implicit: false } ? parsed.GetValue(ioTimeout) : null,
                 WatchdogTimeoutSeconds = parsed.GetResult(watchdogTimeout) is { Implicit: false } ? parsed.GetValue(watchdogTimeout) : null,
                 Takeover = parsed.GetValue(takeover) })));
         return command.In(DomainScope.None);

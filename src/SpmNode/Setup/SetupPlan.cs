@@ -14,7 +14,7 @@ namespace OvirtSpm.SpmNode.Setup;
 /// <param name="Config">The path of the settings file to write.</param>
 /// <param name="Takeover">The takeover mode of a new pool; null for quick on a LUN, and proven in a directory.</param>
 sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Address, string? Watchdog, string Config,
-    int IoTimeoutSeconds = 10, int? WatchdogTimeoutSeconds = null, string? Takeover = null);
+    int? IoTimeoutSeconds = null, int? WatchdogTimeoutSeconds = null, string? Takeover = null);
 
 /// <summary>The steps that add this machine to a pool. They can be shown before they are performed.</summary>
 /// <param name="Wanted">The domain to create, or null if it exists.</param>
@@ -33,9 +33,13 @@ sealed record SetupPlan(
     /// <summary>The command that starts a node with these settings.</summary>
     public string Start => $"spm node{(Choice.Config == HostSettings.DefaultFile ? "" : $" --config {Shell.Word(Choice.Config)}")}";
 
-    /// <summary>The settings that only a new domain on a LUN has.</summary>
+    /// <summary>The settings that only a new domain on a LUN or on NFS has.</summary>
     public static string[][] RowsOf(NewDomain? wanted)
     {
+        if (wanted?.LeaseSeconds is { } lease)
+        {
+            return [["I/O timeout", $"{wanted.IoTimeoutSeconds} s, to suit the NFS server's lease time of {lease} s"]];
+        }
         if (wanted is not { IsGuarded: true })
         {
             return [];
@@ -51,13 +55,18 @@ sealed record SetupPlan(
     {
         HostSettings.RefuseSecond(choice.Config);
         var kind = StorageKinds.Named(null, choice.Lun);
-        var wanted = NewDomain.ForSite(kind, choice.IoTimeoutSeconds, choice.WatchdogTimeoutSeconds, choice.Takeover);
+        var wanted = NewDomain.ForSite(kind, choice.IoTimeoutSeconds ?? 10, choice.WatchdogTimeoutSeconds, choice.Takeover);
+        if (choice.IoTimeoutSeconds is not null)
+        {
+            wanted = wanted with { Typed = new HashSet<string>([.. wanted.Typed, "--io-timeout"]) };
+        }
         if (choice.Takeover == "quick" && !wanted.IsQuickTakeover)
         {
             throw Refusal.Unsupported("quick takeover is available only for a domain on a LUN. Omit --takeover.");
         }
         RefuseExisting(choice.Lun, $"'spm join --domain {Shell.Word(choice.Lun)}' adds this host to it");
         var host = await kind.PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: true);
+        wanted = wanted.WithLease(host.LeaseSeconds);
         // The creation reports timeouts that are out of range.
         var timing = new LeaseTiming(
             TimeSpan.FromSeconds(Math.Max(1, wanted.IoTimeoutSeconds)), TimeSpan.FromSeconds(Math.Max(0, wanted.WatchdogTimeoutSeconds)));
@@ -124,7 +133,10 @@ sealed record SetupPlan(
             throw Refusal.Invalid($"{problem}. Choose another --name.");
         }
         var (watchdog, words) = ChooseWatchdog(choice.Watchdog, host, timing);
-        var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog);
+        var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog)
+        {
+            SeparateNetworks = host.HasSeparateNetworks ? true : null,
+        };
         return new SetupPlan(choice, host, pool, wanted, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
     }
 

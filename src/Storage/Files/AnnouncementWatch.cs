@@ -33,7 +33,7 @@ sealed class AnnouncementWatch(FileDomain domain)
         SlotChanges.TryParse(sector, domain.Superblock.Pool, out var found);
         if (known is not null && await FindLossAsync(known, found) is { } evidence)
         {
-            domain.Revert.Raise(evidence);
+            domain.Halt.Raise(evidence);
         }
         if (found is not null)
         {

@@ -51,6 +51,12 @@ sealed class DirectoryKind : IStorageKind
         };
     }
 
+    public Task<HostPreparation> PrepareHostAsync(string? given, int? sectorSize, bool isNew)
+    {
+        var lease = isNew && Directory.Exists(given) ? ShareMount.Of(given).ReadLeaseSeconds() : null;
+        return Task.FromResult(HostPreparation.Of(given!) with { LeaseSeconds = lease });
+    }
+
     public async Task<DomainReply> CreateAsync(DomainAddress address, NewDomain wanted)
     {
         var where = address.Given;
@@ -72,7 +78,7 @@ sealed class DirectoryKind : IStorageKind
         }
         var type = mount.TypeFor(wanted.OneHost);
         var path = await CreateAsync(where, new FileDomainOptions(
-            wanted.Uuid, wanted.Description, wanted.IoTimeoutSeconds,
+            wanted.Uuid, wanted.Description, wanted.WithLease(mount.ReadLeaseSeconds()).IoTimeoutSeconds,
             wanted.Typed.Contains("--watchdog-timeout") ? wanted.WatchdogTimeoutSeconds : 0,
             address.SectorSize ?? DirectSectors.Of(where), type, type == "LOCALFS" ? Path.GetFullPath(where) : mount.Source,
             wanted.PoolVersion));

@@ -27,13 +27,13 @@ sealed class FileDomain : IControlArea
         (Ids, Leases, ExternalLeases, Spm) = (Whole(ids), Whole(leases), Whole(named), Whole(spm));
         Geometry = LeaseGeometry.For(ids.SectorSize, (int)DomainLimits.AlignmentBytes);
         Timing = TimingOf(storage.Settings!);
-        Revert = new RevertAlarm(storage.Share.StopWrites);
+        Halt = new HaltAlarm(storage.Share.StopWrites);
         Announcements = new AnnouncementWatch(this);
     }
 
     public FileStorage Storage { get; }
 
-    public RevertAlarm Revert { get; }
+    public HaltAlarm Halt { get; }
 
     public AnnouncementWatch Announcements { get; }
 

@@ -31,5 +31,7 @@ sealed class ScriptedHosts : IHostService
 
     public Task<RekeyReply> RekeyAsync() => Task.FromResult(new RekeyReply(1, "a"));
 
+    public Task<WithdrawReply> WithdrawAsync(WithdrawRequest request) => Task.FromResult(new WithdrawReply(Withdrawn: true));
+
     public Task<ConfirmDeadReply> ConfirmDeadAsync(string host, ConfirmDeadRequest request) => Task.FromResult(new ConfirmDeadReply(2, request.Name, [3], 0));
 }

@@ -82,6 +82,10 @@ sealed class RestartWalk(RestartModel model, TestChoice choice)
     static void Repair(GuestHost host)
     {
         (host.IsCutOff, host.HasLostStorage) = (false, false);
+        if (host.HasWithdrawn)
+        {
+            host.PowerOff();
+        }
         if (!host.HasPower)
         {
             host.PowerOn();

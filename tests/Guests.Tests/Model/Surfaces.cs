@@ -92,7 +92,8 @@ sealed class Surfaces(RestartModel model) : IOtherHosts
             Truth.Starting => said.Contains("has not lasted") || said.Contains("used up"),
             // A host that knows nothing may only say so.
             Truth.Missing when lasted >= Limit => view.Guest?.State == GuestStates.Running || view.Health.Verdict == Severity.Ok
-                || problems is [] && view.Health.Problems.All(one => one.Code is not (ProblemCode.Unchecked or ProblemCode.NoHostId)),
+                || problems is [] && !host.HasWithdrawn
+                && view.Health.Problems.All(one => one.Code is not (ProblemCode.Unchecked or ProblemCode.NoHostId)),
             _ => false,
         };
         Assert.False(isFalse, $"the guest has been {truth} for {lasted.TotalSeconds:0} s, but {host.Name} says {said} "

@@ -23,7 +23,7 @@ public sealed class RestartPlanTests
     {
         var hosts = Enumerable.Range(1, silent + renewing).Select(id => id <= silent ? Silent(id) : Receiver(id, 8));
 
-        Assert.Equal(new FenceOrder("h1", onlyIfOff), RestartPlan.FenceOf(Site([.. hosts]), "h1"));
+        Assert.Equal(new FenceOrder("h1", onlyIfOff), RestartPlan.FenceOf(Site([.. hosts]), "h1", admitted: []));
     }
 
     [Fact]

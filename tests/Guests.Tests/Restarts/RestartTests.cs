@@ -237,7 +237,6 @@ public sealed class RestartTests
     [InlineData("split")]
     [InlineData("node")]
     [InlineData("upgrade")]
-    [InlineData("storage")]
     [InlineData("array")]
     public void H20_no_host_is_fenced_while_its_guests_may_run(string failure)
     {
@@ -245,8 +244,7 @@ public sealed class RestartTests
         var (home, other) = (model.Home, model.Other);
 
         home.IsCutOff = failure == "split";
-        home.HasLostStorage = failure is "storage" or "array";
-        other.HasLostStorage = failure == "array";
+        home.HasLostStorage = other.HasLostStorage = failure == "array";
         if (failure is "node" or "upgrade")
         {
             home.StopNode();
@@ -258,7 +256,9 @@ public sealed class RestartTests
         model.Pass(60);
         // The paths of the guest's host return last.
         other.HasLostStorage = false;
-        model.Pass(failure == "array" ? 700 : 60);
+        model.Pass(failure == "array" ? 500 : 60);
+        home.HasLostStorage = false;
+        model.Pass(30);
 
         Assert.Empty(model.Fenced);
         Assert.Equal(["host2"], model.Starts);

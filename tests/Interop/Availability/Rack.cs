@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using OvirtSpm.Interop.Cli;
+using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Interop.Availability;
 
@@ -12,6 +13,7 @@ sealed class Rack : IAsyncDisposable
     const string Script = "tests/Interop/Availability/rack.sh";
 
     readonly Process power;
+    readonly List<FuseLuns> views = [];
 
     Rack() => (A, B, power) = (new(this, "hosta"), new(this, "hostb"), Start("serve"));
 
@@ -26,9 +28,11 @@ sealed class Rack : IAsyncDisposable
     /// <param name="restarts">The hosts receive restarted guests.</param>
     /// <param name="kind">The kind of the first domain.</param>
     /// <param name="systemd">systemd runs the node, libvirtd and libvirt-guests.</param>
+    /// <param name="separate">The hosts promise that their networks are separate.</param>
+    /// <param name="paths">Each host has its own view of the first LUN, which can fail.</param>
     public static async Task<Rack> StartAsync(
         string? agent, string options = ShortTimeouts, string? next = null, bool restarts = false, string kind = "block",
-        bool systemd = false)
+        bool systemd = false, bool separate = false, bool paths = false)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "simulated machines need root, for namespaces of their own");
         foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm", "chattr" })
@@ -40,7 +44,8 @@ sealed class Rack : IAsyncDisposable
         {
             rack.SetFlag("restarts", restarts);
             rack.SetFlag("systemd", systemd);
-            await rack.BootAsync(agent, options.Split(' ', StringSplitOptions.RemoveEmptyEntries), kind, next);
+            rack.SetFlag("separate", separate);
+            await rack.BootAsync(agent, options.Split(' ', StringSplitOptions.RemoveEmptyEntries), kind, next, paths);
             return rack;
         }
         catch
@@ -122,6 +127,7 @@ sealed class Rack : IAsyncDisposable
         power.StandardInput.Close();
         await power.WaitForExitAsync();
         power.Dispose();
+        views.ForEach(view => view.Dispose());
         foreach (var log in new[] { A, B }.SelectMany(host => "boot node pacemaker/pacemaker".Split(' ')
             .Select(name => $"{Folder}/{host.Name}/log/{name}.log")).Where(File.Exists))
         {
@@ -139,13 +145,17 @@ sealed class Rack : IAsyncDisposable
         Environment = { ["RACK"] = Folder, ["SPM"] = CliSpm.Program },
     })!;
 
-    async Task BootAsync(string? agent, string[] options, string kind, string? next)
+    async Task BootAsync(string? agent, string[] options, string kind, string? next, bool paths)
     {
         SetFlag("cluster", agent == "fence_pacemaker");
         await DoAsync(["create", "main", kind, .. options]);
         await (next is null ? Task.CompletedTask : DoAsync(["create", "next", next, .. options]));
         foreach (var host in new[] { B, A })
         {
+            if (paths)
+            {
+                views.Add(new FuseLuns($"{Folder}/{host.Name}/paths", [$"{Folder}/main"], host.Serve, isAsync: false));
+            }
             await DoAsync("install_host", host.Name);
             await host.PowerAsync("on");
         }

@@ -1,4 +1,5 @@
 using OvirtSpm.Interop.Cli;
+using OvirtSpm.Tools.Bench;
 
 namespace OvirtSpm.Interop.Availability;
 
@@ -8,9 +9,48 @@ sealed class RackHost(Rack rack, string name)
     /// <summary>Queries the node of the first domain without the start of a .NET process.</summary>
     public const string Get = "curl -fs --unix-socket /run/spm/api.sock http://localhost/v1";
 
+    readonly Lock gate = new();
+    volatile List<LunRequest>? queued;
+
     public string Name => name;
 
     public int Boots => File.ReadAllLines($"{rack.Folder}/{name}/boots").Length;
+
+    /// <summary>In a rack with paths, every request of this host to the first LUN fails. Setting this ends the queueing.</summary>
+    public bool HasNoPath
+    {
+        get;
+        set
+        {
+            lock (gate)
+            {
+                (field, var waiting, queued) = (value, queued, null);
+                waiting?.ForEach(Serve);
+            }
+        }
+    }
+
+    /// <summary>Holds this host's requests to the first LUN, as multipath does without a path.</summary>
+    public void Queue() => queued = [];
+
+    public void Serve(LunRequest request)
+    {
+        lock (gate)
+        {
+            if (queued is not null)
+            {
+                queued.Add(request);
+            }
+            else if (HasNoPath)
+            {
+                request.Fail();
+            }
+            else
+            {
+                request.Complete(_ => false);
+            }
+        }
+    }
 
     public Task<CliResult> TypeAsync(string script) => rack.RunAsync("on", name, script);
 

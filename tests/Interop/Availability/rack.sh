@@ -179,6 +179,8 @@ install_host() {
     printf '%s\n' 'auth_unix_rw = "none"' 'auth_tcp = "none"' 'listen_tls = 0' 'listen_tcp = 1' \
         "host_uuid = \"$(cat /proc/sys/kernel/random/uuid)\"" >etc/libvirt/libvirtd.conf
     echo "{\"lun\":\"$RACK/main\",\"hostId\":$(number "$1"),\"listen\":\"192.0.2.$(number "$1"):7400\"}" >etc/spm/node.json
+    [[ ! -e $RACK/separate ]] || sed -i 's/^{/{"separateNetworks": true,/' etc/spm/node.json
+    [[ ! -e paths/main ]] || sed -i "s,$RACK/main,$PWD/paths/main," etc/spm/node.json
     [[ ! -e $RACK/restarts ]] || sed -i 's/^{/{"restartGuests": true,/' etc/spm/node.json
     # The token timeout is long, so that a busy machine gets no host fenced.
     tr ';' '\n' >etc/corosync/corosync.conf <<-END

@@ -32,6 +32,7 @@ internal sealed class PoolHost
     private readonly int clockRate;
     private readonly ClockStop clocks;
     private readonly SortedDictionary<string, SimGuest> guests = new(StringComparer.Ordinal);
+    private readonly KeptWithdrawal withdrawal = new();
     private SimProcess? process;
     private CancellationTokenSource stopping = new();
     private Guid machine, boot;
@@ -345,7 +346,7 @@ internal sealed class PoolHost
             policy, clock, new MonitorInstruments(meter), Log);
         var imager = new SimImager(world, this, lun, new QemuTransfer(domain, new SimServer(this, life), "/run", clock));
         (Clock, Delegated) = (clock, new DelegatedLun(domain, maps, () => membership.Generation, imager));
-        var power = new SimFence(world, this, clock);
+        var power = new SimFence(world, this, life, clock);
         var off = world.Options.WatchesPower ? new OffWatch(domain, membership, power, leader.Route, clock, Log) : null;
         var volumes = new VolumeGroupHost(
             domain, membership, maps, activator, guestService, growth, imager, clock, world.Choice,
@@ -360,6 +361,7 @@ internal sealed class PoolHost
         {
             Network = world.Options.HasProbes ? new SimSight(world, this, membership, clock) : null,
             HasMainRisen = () => Task.FromResult(HasMainRisen), IsRestarting = () => IsRestarting,
+            WithdrawalStore = withdrawal,
             Peers = world.Options.HasPreferences ? new LostNotices() : null,
         };
         _ = off?.RunAsync(node.Loops, CancellationToken.None);
@@ -378,7 +380,10 @@ internal sealed class PoolHost
                     && (generation, beats) != announced)
                 {
                     await membership.PublishMemberAsync(sequence => new MemberRecord(
-                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0) { Beats = beats });
+                        world.Domain.Superblock.Pool, Id, generation, sequence, machine, new string('0', 64), "", 0)
+                    {
+                        Beats = beats, HasSeparateNetworks = world.Options.HasSeparateNetworks,
+                    });
                     announced = (generation, beats);
                 }
             }
@@ -400,4 +405,14 @@ internal sealed class PoolHost
     }
 
     private LineLog Log => new((_, line) => world.Trace(Id, line));
+
+    /// <summary>It outlasts a reboot, as it does in a state directory that is not in /run.</summary>
+    private sealed class KeptWithdrawal : IWithdrawalStore
+    {
+        private WithdrawalRecord? kept;
+
+        public WithdrawalRecord? Read() => kept;
+
+        public void Write(WithdrawalRecord record) => kept = record;
+    }
 }

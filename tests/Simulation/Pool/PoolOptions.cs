@@ -30,6 +30,12 @@ internal sealed record PoolOptions(
     /// <summary>R59: the nodes watch each other's power, once the world has a controller.</summary>
     public bool WatchesPower { get; init; }
 
+    /// <summary>R64: every host promises that its networks are separate.</summary>
+    public bool HasSeparateNetworks { get; init; }
+
+    /// <summary>R65: a host whose reads fail withdraws on request.</summary>
+    public bool Withdraws { get; init; }
+
     /// <summary>R36: this host does not say that it spares a deposed SPM.</summary>
     public int? SparesNothing { get; init; }
 

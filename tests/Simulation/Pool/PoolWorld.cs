@@ -187,7 +187,7 @@ internal sealed class PoolWorld : SimWorld
                 other = other?.LeadingTerm is null ? host : other;
             }
 
-            if (!IsReverted && host.Domain is { Revert.IsRaised: true })
+            if (!IsReverted && host.Domain is { Halt: { IsRaised: true, IsWithdrawal: false } })
             {
                 Fail($"C17, R57: host {host.Id} has stopped for a revert that has not happened");
             }

@@ -189,7 +189,7 @@ public sealed class QuickTakeoverTests
         spm.Post(() => fencing = FenceAsync(spm, victim));
         world.RunUntil(w => w.Stats.Fencings > 0, Seconds(60), "the agent");
         spm.LeadingTerm!.Fence.Close("the term ends");
-        Assert.Contains("is off, but its volumes were not released", Try(world, spm, () => fencing!)!.Message, StringComparison.Ordinal);
+        Assert.Contains("but its volumes were not released", Try(world, spm, () => fencing!)!.Message, StringComparison.Ordinal);
         world.RunUntil(_ => victim.IsUp, Seconds(3), "the host's next boot");
     }
 

@@ -109,7 +109,7 @@ internal sealed class RevertScenario(PoolWorld world, RevertFault fault)
         world.RunFor(world.Timing.IoTimeout + TimeSpan.FromSeconds(2));
         foreach (var host in world.Hosts.Where(host => host.IsUp))
         {
-            Demand(host.Domain!.Revert.IsRaised, $"host {host.Id} has not noticed the revert");
+            Demand(host.Domain!.Halt.IsRaised, $"host {host.Id} has not noticed the revert");
             host.Path.Issuing = io => world.Fail($"C17, R57: host {host.Id} writes at {io.Offset} after it has noticed the revert");
         }
 

@@ -17,11 +17,24 @@ internal sealed class SimController(TimeSpan answersAfter)
     /// <summary>R58: this host does not beat.</summary>
     public PoolHost? HostWithoutFiles { get; init; }
 
-    public IPowerLevel LevelOf(PoolHost host, TimeProvider clock) => new Level(this, host, clock);
+    /// <summary>The hosts have switched outlets as their second level.</summary>
+    public bool HasOutlets { get; set; }
 
-    private async Task<PowerState> ReadStateAsync(PoolHost host, TimeProvider clock)
+    /// <summary>This host has lost its power with its controller, which then needs 20 s to fail. Its outlets stay on.</summary>
+    public PoolHost? Burnt { get; set; }
+
+    public IReadOnlyList<IPowerLevel> LevelsOf(PoolHost host, HostSwitch power, TimeProvider clock) =>
+        [.. Enumerable.Range(1, HasOutlets ? 2 : 1).Select(number => new Level(this, number, host, power, clock))];
+
+    private async Task<PowerState> ReadStateAsync(int level, PoolHost host, TimeProvider clock)
     {
-        var isOn = host == Mistaken ? IsOtherMachineOn : !host.IsOff;
+        if (host == Burnt && level == 1)
+        {
+            await Pause.ForAsync(TimeSpan.FromSeconds(20), clock, CancellationToken.None);
+            throw Refusal.Unavailable("the controller does not answer.");
+        }
+
+        var isOn = host == Mistaken ? IsOtherMachineOn : !host.IsOff || host == Burnt;
         await Pause.ForAsync(answersAfter, clock, CancellationToken.None);
         if (!Answers)
         {
@@ -31,14 +44,16 @@ internal sealed class SimController(TimeSpan answersAfter)
         return isOn ? PowerState.On : PowerState.Off;
     }
 
-    private sealed class Level(SimController controller, PoolHost host, TimeProvider clock) : IPowerLevel
+    private sealed class Level(SimController controller, int number, PoolHost host, HostSwitch power, TimeProvider clock) : IPowerLevel
     {
-        public int Number => 1;
+        public int Number => number;
+
+        public HostSwitch Switch => power;
 
         public string ReadSettings() => host == controller.Mistaken ? "port=other" : $"port=host{host.Id}";
 
         public Task<bool> ReportsPowerAsync() => Task.FromResult(true);
 
-        public Task<PowerState> ReadStateAsync() => controller.ReadStateAsync(host, clock);
+        public Task<PowerState> ReadStateAsync() => controller.ReadStateAsync(number, host, clock);
     }
 }

@@ -12,7 +12,7 @@ internal enum AgentBehavior { Fails, Lies, Works, LeavesOff, Unreachable, CallsO
 /// <remarks>
 /// C12: it is never asked to power off a machine that answers, or without a request that needs a disk, or to power on one that was off.
 /// </remarks>
-internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clock) : IHostFence
+internal sealed class SimFence(PoolWorld world, PoolHost owner, SimProcess life, TimeProvider clock) : IHostFence
 {
     private readonly HashSet<int> answering = [], liedAbout = [], poweredOff = [];
 
@@ -20,7 +20,14 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
 
     public bool IsConfigured => world.Controller is not null && owner != world.Controller.HostWithoutFiles;
 
-    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) => [world.Controller!.LevelOf(world.Hosts[host.Host - 1], clock)];
+    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) => world.Controller!.LevelsOf(
+        world.Hosts[host.Host - 1], new HostSwitch(WasOff: false, () => FenceAsync(host, false), () => UnfenceAsync(host, false)), clock);
+
+    public Task<WithdrawReply> WithdrawAsync(HostRecord host, WithdrawRequest request) => world.Options.Withdraws
+        ? world.Network.AskAsync(
+            owner, life, clock, host.Url,
+            peer => peer.Node?.Withdrawal.WithdrawAsync(request) ?? throw Refusal.Unavailable("its node is starting."), default)
+        : Task.FromResult(new WithdrawReply(Withdrawn: false, "it does not know that request"));
 
     public async Task<HostSwitch> ReachAsync(HostRecord host, IReadOnlyCollection<int> wrongLevels)
     {
@@ -41,9 +48,10 @@ internal sealed class SimFence(PoolWorld world, PoolHost owner, TimeProvider clo
         // A lie about a host that gives no sign at all cannot be detected.
         var sign = liedAbout.Remove(host.Host) ? HostSign.Answers
             : target.IsOff || !world.Network.Answers(owner.Id, target.Id) ? unanswered
+            : !target.IsFrozen && target.Node?.Withdrawal.Problem is not null ? HostSign.HasWithdrawn
             : !target.IsFrozen && target.Node?.Membership is { Generation: > 0, IsValid: false } ? HostSign.HasLostStorage
             : HostSign.Answers;
-        _ = sign == HostSign.Answers ? answering.Add(host.Host) : answering.Remove(host.Host);
+        _ = sign != unanswered ? answering.Add(host.Host) : answering.Remove(host.Host);
         return Task.FromResult(sign);
     }
 

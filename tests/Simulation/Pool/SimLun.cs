@@ -80,7 +80,7 @@ internal sealed class SimLun(SimPath path, SimProcess process) : ILun, IDataDevi
     }
 
     private ValueTask Write(SimBlockDevice device, long offsetBytes, ReadOnlyMemory<byte> bytes) =>
-        areWritesStopped ? ValueTask.FromException(Coordination.RevertAlarm.StoppedWrite(Path)) : device.WriteAsync(offsetBytes, bytes);
+        areWritesStopped ? ValueTask.FromException(Coordination.HaltAlarm.StoppedWrite(Path)) : device.WriteAsync(offsetBytes, bytes);
 
     private sealed class CountedArea(SimLun lun, SimBlockDevice device, OutstandingIo writes) : ILeaseArea, IPvArea
     {

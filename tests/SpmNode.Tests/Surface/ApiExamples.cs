@@ -56,6 +56,7 @@ static class ApiExamples
         new GuestSettingsRequest(Restart: true, Order: 1),
         new PowerOffRequest(Force: false, OnlyChecks: false),
         new RestartRequest(Guid.Parse(Template), "hostb"),
+        new WithdrawRequest(Guid.Parse(Template)),
         new DefinitionStep.Find("web"),
         new GuestVolumeRequest(Guid.Parse(Volume), domain, "web"),
         new RememberRequest(Request, Guid.Parse(Template)),

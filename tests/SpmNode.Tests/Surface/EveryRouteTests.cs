@@ -25,7 +25,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
     [
         "POST /v1/space", "POST /v1/guard", "POST /v1/devices/resize", "POST /v1/devices/view", "POST /v1/garbage/collect",
         "POST /v1/domain/trim", "POST /v1/leases/index", "POST /v1/rekey", "POST /v1/authority/renew", "POST /v1/libvirt/paths",
-        "POST /v1/events", "POST /v1/handover/notice",
+        "POST /v1/events", "POST /v1/handover/notice", "POST /v1/withdrawal",
     ];
 
     readonly UserAndNode callers = new();

@@ -173,6 +173,7 @@ public sealed class RouteRoleTests
         Member GET /v1/restart-room
         Member POST /v1/fit
         Admin GET /v1/running-guests
+        Member POST /v1/withdrawal
         Admin PUT /v1/definition-steps
         """;
 

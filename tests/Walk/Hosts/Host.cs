@@ -41,6 +41,8 @@ sealed class Host
                 messages = pool.Layout.Messages, messagesPort = 8400 + index, fenceDirectory = Path.GetFullPath("tmp/fence"),
                 activation = Devices is not null && pool.IsBlock(domain) ? "auto" : null,
                 restartGuests = pool.Resident is null ? (bool?)null : true,
+                // R64: a host without power looks hung, because its agent reports "on".
+                separateNetworks = pool.Resident is null || number % 2 == 0 ? (bool?)null : true,
                 // Hosts that all pick an id at once collide, which delays the start.
                 hostId = number == 1 ? (int?)null : number,
             }, new JsonSerializerOptions { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull }));
@@ -111,6 +113,10 @@ sealed class Host
             hasLink = isUp;
         }
     }
+
+    /// <summary>R65: one of its nodes has withdrawn in this boot. A boot empties these directories.</summary>
+    public bool HasWithdrawn => Tool.Shell(
+        $"cd {Home}; find run/spm main/run spare/run -maxdepth 2 -name withdrawal.json 2>/dev/null || true").Trim().Length > 0;
 
     public void SetPaths(LunView.PathState state)
     {

@@ -61,7 +61,9 @@ touch /etc/machine-id
 start_server
 start_host 1
 start_host 2
-mkdir export/pool
+mkdir export/pool export/default
+# The I/O timeout follows from the server's lease of 30 s.
+on 1 "$program" domain create --kind file --domain /mnt/default --json | grep -E '"ioTimeoutSeconds": ?3,'
 on 1 "$program" domain create --kind file --domain /mnt/pool --io-timeout 6
 start_node 1
 await has_logged 1 'SPM with epoch'

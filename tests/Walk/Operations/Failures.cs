@@ -11,6 +11,7 @@ static class Failures
         Failure("freeze-node", Freeze),
         Failure("fail-storage", outage => BreakPaths(outage, LunView.PathState.Failing)),
         Failure("hang-storage", outage => BreakPaths(outage, LunView.PathState.Hanging)),
+        Failure("withdraw-host", Withdraw),
         Failure("cut-network", CutNetwork),
         Failure("power-off", PowerOff),
         Failure("kill-qemu", KillQemu) with { When = pool => pool.Guests is not [] },
@@ -62,7 +63,31 @@ static class Failures
     {
         outage.Host.SetPaths(state);
         outage.Wait();
-        outage.Host.SetPaths(LunView.PathState.Up);
+        RepairPaths(outage.Host);
+    }
+
+    /// <summary>R65: the operator does not wait for the paths. A host that cannot withdraw is powered off.</summary>
+    static void Withdraw(Outage outage)
+    {
+        var (user, host) = (outage.User, outage.Host);
+        var other = user.Random.Pick(user.Pool.Hosts.FindAll(one => one != host));
+        host.SetPaths(LunView.PathState.Failing);
+        outage.Wait();
+        Retry.Try(() => user.Spm($"host fence {host} --yes", other));
+        RepairPaths(host);
+    }
+
+    static void RepairPaths(Host host)
+    {
+        host.SetPaths(LunView.PathState.Up);
+        // A node that has just seen a read fail is about to record its withdrawal.
+        Thread.Sleep(500);
+        if (host.HasWithdrawn && !PowerSwitch.IsOff(host))
+        {
+            Transcript.Add($"# {host} has withdrawn");
+            host.PowerOff();
+            host.PowerOn();
+        }
     }
 
     static void CutNetwork(Outage outage)

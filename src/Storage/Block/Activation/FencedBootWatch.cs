@@ -30,7 +30,10 @@ sealed class FencedBootWatch(Membership membership, ActivationMaps maps, VolumeA
             }
             await Task.WhenAny(maps.Fenced, Ticker.PauseAsync(Interval, clock, stop));
         }
-        log.Error(FencedHost.Explain("this host"));
+        if (!membership.ControlArea.Halt.IsWithdrawal)
+        {
+            log.Error(FencedHost.Explain("this host"));
+        }
         while (!await TryDropAsync() && !stop.IsCancellationRequested)
         {
             await Pause.ForAsync(Interval, clock, stop);

@@ -71,17 +71,17 @@ sealed class VolumeShutdown(
         return await DropAsync([.. unmarked], "is no longer marked active here, because this host was confirmed dead");
     }
 
-    /// <summary>R40: ends all I/O of this boot's guests, also through the maps that an earlier process has left in the kernel.</summary>
+    /// <summary>R40, R65: ends all I/O of this boot's guests, also through the maps that an earlier process has left.</summary>
     /// <returns>False if the call must be repeated, because a write is still in flight.</returns>
     /// <exception cref="IOException">The kernel's maps could not be changed.</exception>
     public async Task<bool> DropFencedAsync()
     {
-        const string Why = "may have another writer, because this host was fenced";
+        var why = $"may have another writer, because this host {(domain.Halt.IsWithdrawal ? "has withdrawn" : "was fenced")}";
         // A change that holds the lock may wait for the storage or a guest, so the writes are stopped first.
-        var stopping = CutOff([.. active.All], Why);
+        var stopping = CutOff([.. active.All], why);
         using var turn = await active.Changing.EnterAsync();
         await stopping;
-        var isDone = await DropAsync([.. active.All], Why);
+        var isDone = await DropAsync([.. active.All], why);
         // Without a layout to compare it with, every open map is cut off.
         exporter.Mapped?.Sweep(domain.Latest, isCovered: lv => active.All.Any(there => $"{there.Volume}" == lv.Name), _ => null);
         return isDone;

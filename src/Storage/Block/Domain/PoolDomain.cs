@@ -13,7 +13,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
     PoolDomain(ILun lun, VolumeGroup group, DomainMetadata description, PoolTags tags) : base(lun, group, description, tags)
     {
         Seen = new SeenMetadata(group);
-        Revert = new RevertAlarm(lun.StopWrites);
+        Halt = new HaltAlarm(lun.StopWrites);
         RevertCheck = new RevertCheck(this);
         reads = new SharedMetadataRead(lun, Seen, RevertCheck);
         SlotCache = new SlotCache(this);
@@ -121,7 +121,7 @@ sealed class PoolDomain : StorageDomain, IControlArea
     /// <summary>What this process has seen of the metadata.</summary>
     public SeenMetadata Seen { get; }
 
-    public RevertAlarm Revert { get; }
+    public HaltAlarm Halt { get; }
 
     public RevertCheck RevertCheck { get; }
 

@@ -16,7 +16,7 @@ sealed class RevertCheck(PoolDomain domain)
         {
             domain.Seen.NoteJournaled(group);
         }
-        return read.Copies.Max(copy => copy.Version) < expected ? await RunAsync() : domain.Revert.IsRaised;
+        return read.Copies.Max(copy => copy.Version) < expected ? await RunAsync() : domain.Halt.IsRaised;
     }
 
     /// <inheritdoc cref="ExamineAsync"/>
@@ -24,12 +24,12 @@ sealed class RevertCheck(PoolDomain domain)
     {
         var known = domain.Seen.Journaled;
         // The headers are read again after the journal, because an SPM may have repaired them, and gone on, while this host was stalled.
-        if (!domain.Revert.IsRaised && await ReadOlderAsync(known) is not null && await domain.Journal.EndsBeforeAsync(known)
+        if (!domain.Halt.IsRaised && await ReadOlderAsync(known) is not null && await domain.Journal.EndsBeforeAsync(known)
             && await ReadOlderAsync(known) is { } found)
         {
-            domain.Revert.Raise($"its metadata is back at {found}, and its journal lacks {known}, which this node has seen");
+            domain.Halt.Raise($"its metadata is back at {found}, and its journal lacks {known}, which this node has seen");
         }
-        return domain.Revert.IsRaised;
+        return domain.Halt.IsRaised;
     }
 
     async ValueTask<MetadataVersion?> ReadOlderAsync(MetadataVersion known)

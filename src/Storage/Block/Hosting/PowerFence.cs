@@ -12,7 +12,8 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
 
     public bool IsConfigured => agents.Hosts is not [] || agents.Has(FenceAgents.DefaultFile);
 
-    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) => [.. agents.LevelsOf(host.Name).Select(level => new Level(level))];
+    public IReadOnlyList<IPowerLevel> LevelsOf(HostRecord host) =>
+        [.. agents.LevelsOf(host.Name).Select(level => new Level(host, level))];
 
     /// <inheritdoc cref="Coordination.Hosts.DiskClaims.WhyUnusable"/>
     public string? WhyUnusable(HostRecord host)
@@ -41,6 +42,10 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
         try
         {
             var status = await members.At(host.Url).StatusAsync().WaitAsync(MachineProbe.Limit);
+            if (status.HostId == host.Host && status.Ranked is [{ Code: ProblemCode.HostWithdrawn }])
+            {
+                return HostSign.HasWithdrawn;
+            }
             // A node that has just started has no generation yet, and has lost nothing.
             return status is { Generation: > 0, LeaseMarginSeconds: <= 0 } && status.HostId == host.Host
                 ? HostSign.HasLostStorage : HostSign.Answers;
@@ -50,6 +55,10 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
             return HostSign.Answers;
         }
     }
+
+    public async Task<WithdrawReply> WithdrawAsync(HostRecord host, WithdrawRequest request) =>
+        await MachineProbe.ProbeAsync(host.Url) == HostSign.Answers
+            ? await members.At(host.Url).WithdrawAsync(request) : new(Withdrawn: false, "it does not answer");
 
     public async Task<HostSwitch> ReachAsync(HostRecord host, IReadOnlyCollection<int> wrongLevels)
     {
@@ -70,9 +79,11 @@ sealed class PowerFence(FenceAgents agents, MemberClients members) : IHostFence
         }
     }
 
-    sealed class Level(FenceLevel level) : IPowerLevel
+    sealed class Level(HostRecord host, FenceLevel level) : IPowerLevel
     {
         public int Number => level.Number;
+
+        public HostSwitch Switch => new(WasOff: false, () => SwitchOffAsync(host, level), () => FenceLevel.SwitchOnAsync(level.Agents));
 
         public string ReadSettings()
         {

@@ -31,7 +31,7 @@ sealed class RenewalFile(string directory, PoolDomain domain, int hostId, Guid b
 
     public void Write(LeaderRecord renewal)
     {
-        if (domain.Revert.IsRaised)
+        if (domain.Halt.IsRaised)
         {
             return;
         }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using OvirtSpm.Guests.Live;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Guests.Watches;
 using OvirtSpm.Node.Hosting;
 using OvirtSpm.Storage.Block.Activation;
@@ -20,6 +21,7 @@ sealed class VolumeGroupHost(
     TimeProvider clock, IChoice choice, PoolCounters counters, ILogger log) : IHostedPool
 {
     readonly VolumeGroupTakeover takeover = new(domain, clock, membership.Identity.Name, counters, membership.Terms);
+    WithdrawnGuests? withdrawnGuests;
 
     /// <summary>Activates whole disks (a volume and its backing chain) for clients.</summary>
     public ChainActivator Chains { get; } = new(domain, activator, clock) { GuestsWith = guests.NamesWith };
@@ -115,7 +117,7 @@ sealed class VolumeGroupHost(
         new BlockStoragePool(
             (SpmTerm)term, maps, membership, imager, choice, clock, counters, log, Power, AskHost is null ? null : ViewAsync, OffWatch)
         {
-            Claims = Claims,
+            Claims = Claims, WithdrawnGuests = withdrawnGuests,
         };
 
     public async Task RestoreAsync()
@@ -145,6 +147,10 @@ sealed class VolumeGroupHost(
     }
 
     public Task CloseAsync() => activator.Shutdown.CloseAsync();
+
+    public Task<bool> CutOffAsync() => activator.Shutdown.DropFencedAsync();
+
+    public void RecordStopsWith(WithdrawnGuests guests) => withdrawnGuests = guests;
 
     public Task AbandonAsync()
     {

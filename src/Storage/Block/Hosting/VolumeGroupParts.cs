@@ -94,7 +94,11 @@ static class VolumeGroupParts
             Counters(node, domain, space), log)
         {
             Paths = paths, Crypt = crypt, Power = power, OffWatch = off,
-            Claims = new(fences.TryAsync) { CanFence = power.Covers, WhyUnusable = power.WhyUnusable, IsOff = off.IsOff },
+            Claims = new(fences.TryAsync)
+            {
+                CanFence = power.Covers, WhyUnusable = power.WhyUnusable, IsOff = off.IsOff, IsHung = off.IsHung,
+                ProbeAsync = power.ProbeAsync,
+            },
             Metadata = metadata, AskHost = (url, request) => viewers.At(url).AskAsync(request),
         };
         return new KindParts(volumes, guests, growth.Refusals)

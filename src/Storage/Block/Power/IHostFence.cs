@@ -13,6 +13,10 @@ interface IHostFence
 
     Task<HostSign> ProbeAsync(HostRecord host);
 
+    /// <summary>R65: sends the request to the host's node.</summary>
+    /// <exception cref="Refusal">The node does not answer, or does not know the request.</exception>
+    Task<WithdrawReply> WithdrawAsync(HostRecord host, WithdrawRequest request);
+
     /// <summary>Finds a switch that reports the host's power state, and does not change that state.</summary>
     /// <param name="wrongLevels">R60: these are passed over.</param>
     /// <exception cref="Refusal">No switch answers, or none can fence the host safely.</exception>

@@ -2,10 +2,13 @@ namespace OvirtSpm.Storage.Block.Power;
 
 enum PowerState { On, PartlyOn, Off }
 
-/// <summary>One fence level of one host, as far as it is only asked.</summary>
+/// <summary>One fence level of one host.</summary>
 interface IPowerLevel
 {
     int Number { get; }
+
+    /// <summary>R64: its switch, for a host that all its agents have just reported as on.</summary>
+    HostSwitch Switch { get; }
 
     /// <summary>Equal for two states of its files that say the same.</summary>
     /// <exception cref="Refusal">A file cannot be used.</exception>

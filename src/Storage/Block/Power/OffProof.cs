@@ -14,8 +14,18 @@ sealed class OffProof(TimeSpan since)
 
     public TimeSpan Since => since;
 
-    /// <summary>A probe has failed. One that is answered replaces this object.</summary>
-    public bool IsUnreachable { get; set; }
+    /// <summary>The result of the last probe that has failed. One that is answered replaces this object.</summary>
+    public HostSign? FailedProbe { get; set; }
+
+    public bool IsUnreachable => FailedProbe is not null;
+
+    /// <summary>R64: the first of the witnessed levels that have reported "on" during this silence.</summary>
+    public LevelWitness? Powered { get; set; }
+
+    /// <summary>R64: as of the last read, the host may be powered off without R38's wait.</summary>
+    public bool IsHung { get; set; }
+
+    public bool WasHung { get; set; }
 
     /// <summary>When a level was last asked.</summary>
     public TimeSpan? AskedAt { get; set; }

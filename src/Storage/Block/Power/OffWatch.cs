@@ -6,7 +6,7 @@ using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.Storage.Block.Power;
 
-/// <summary>R58 to R60: proves that a host is off, without switching anything. The SPM watches all hosts.</summary>
+/// <summary>R58 to R60, R64: proves that a host is off, or finds that it hangs, without switching. The SPM watches all hosts.</summary>
 /// <remarks>The first candidates watch the SPM. This outlives terms, so that a new SPM keeps its evidence about its predecessor.</remarks>
 sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power, Func<LeaderRoute> leader, TimeProvider clock, ILogger log)
 {
@@ -40,12 +40,32 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
 
     TimeSpan Now => clock.GetElapsedTime(0);
 
-    public bool IsOff(int host) => hosts.GetValueOrDefault(host)?.Proof.Boots is not null;
+    public bool IsOff(int host) => Watched(host)?.Proof.Boots is not null;
 
     /// <returns>The tags of the boots that are proven to have ended; null without a proof, or if the host has renewed since.</returns>
     public async Task<IReadOnlyList<string>?> ProvenBootsAsync(int host) =>
         hosts.GetValueOrDefault(host) is { Proof.Boots: { } boots } one && one.IsUnchanged(await membership.Keeper!.PeekAsync(host))
             ? boots : null;
+
+    /// <summary>R64: this lasts after the fence, so that the guests' restart need not wait for another sign of the silence.</summary>
+    public bool IsHung(int host) => Watched(host) is { Proof.WasHung: true } one
+        && (one.Proof.IsHung || FencedBoot.Covers(domain.Latest.Tags, one.Record));
+
+    /// <returns>R64: the evidence, with a level that can power the host off; null unless the host hangs now.</returns>
+    public async Task<OffProof?> FindHangAsync(int host)
+    {
+        if (hosts.GetValueOrDefault(host) is not { Proof: { IsHung: true, IsReportedOff: false, Powered: { } level } proof } one)
+        {
+            return null;
+        }
+        var askedAt = Now;
+        var isSilent = IsCurrent(one.Record, level) && await IsStillSilentAsync(host, proof);
+        return isSilent && proof.IsHung && Now - askedAt < LateBeat ? proof : null;
+    }
+
+    /// <summary>Whether the host has neither renewed its host id nor answered since that evidence began.</summary>
+    public async Task<bool> IsStillSilentAsync(int host, OffProof proof) =>
+        hosts.GetValueOrDefault(host) is { } one && one.IsUnchanged(await membership.Keeper!.PeekAsync(host)) && one.Proof == proof;
 
     public IReadOnlyCollection<int> WrongLevelsOf(HostRecord record)
     {
@@ -55,6 +75,9 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
 
     public Task RunAsync(BackgroundLoops loops, CancellationToken stop) =>
         loops.EveryAsync("watching the power of other hosts", () => hasSuspect ? QuickTick : Tick, StepAsync, stop);
+
+    /// <summary>A former SPM would never notice that a host has returned.</summary>
+    WatchedHost? Watched(int host) => watched.Contains(host) ? hosts.GetValueOrDefault(host) : null;
 
     static string ProblemOf(string host, LevelWitness level) => level switch
     {
@@ -101,8 +124,7 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
         }
     }
 
-    bool IsOtherMember(HostView view) =>
-        view.Id < OfflineHostIds.First && view.State != HostState.Free && view.Id != membership.Identity.HostId;
+    bool IsOtherMember(HostView view) => Bystanders.IsOtherMember(view, membership);
 
     bool BeatsIfConfigured(LeaseKeeper keeper)
     {
@@ -144,6 +166,7 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
         await TakeProbeAsync(host);
         var timeout = new[] { TimeSpan.FromSeconds(sector.IoTimeoutSeconds), membership.Timing.IoTimeout }.Max();
         var (proof, hasWitness) = (host.Proof, host.Levels.Any(level => level.IsWitnessed));
+        NoteHang(host, isSpm && host.SeemsHung(timeout) && IsAlone(host));
         if (!proof.IsSuspect(host.Time, timeout, host.Beats) || !hasWitness && !proof.IsReportedOff)
         {
             return;
@@ -166,6 +189,26 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
         }
     }
 
+    void NoteHang(WatchedHost host, bool isHung)
+    {
+        if (isHung && !host.Proof.WasHung)
+        {
+            log.Warn($"'{host.Record.Name}' hangs: it has power, and it alone has fallen silent on both of its separate networks");
+        }
+        (host.Proof.WasHung, host.Proof.IsHung) = (host.Proof.WasHung || isHung, isHung);
+    }
+
+    bool IsAlone(WatchedHost host) => Bystanders.Of(host.Record.Host, host.RenewedAt, domain, membership, this)
+        .All(other => hosts.GetValueOrDefault(other.Id) is { } watchedOther && IsOnTime(watchedOther, host.RenewedAt));
+
+    /// <summary>A host that does not beat shows only with its next renewal that it has not fallen silent too.</summary>
+    bool IsOnTime(WatchedHost other, TimeSpan silentSince)
+    {
+        var interval = other.Beats ? TimeSpan.Zero : membership.Timing.RenewalInterval;
+        return other.Time.IsUnbrokenSince(other.RenewedAt) && other.RenewedAt > silentSince + LateBeat
+            && Now - other.RenewedAt < interval + LateBeat;
+    }
+
     async Task ReviewAsync(WatchedHost host, TimeSpan delay)
     {
         if (Now - host.ReviewedAt < ReviewEvery)
@@ -173,9 +216,10 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
             return;
         }
         host.Review(power.LevelsOf(host.Record), Now, delay);
-        if (!host.Beats && host.Levels is not [] && await records.BeatsAsync(host.Record.Host, host.Record.Generation))
+        if (!host.Beats && host.Levels is not []
+            && await records.OfGenerationAsync(host.Record.Host, host.Record.Generation) is { Beats: true } promise)
         {
-            host.NotePromise(Now);
+            host.NotePromise(Now, promise.HasSeparateNetworks);
         }
     }
 
@@ -186,9 +230,9 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
             return;
         }
         host.Probing = null;
-        if (await probe.Sign is HostSign.Silent or HostSign.Unknown)
+        if (await probe.Sign is (HostSign.Silent or HostSign.Unknown) and var sign)
         {
-            probe.For.IsUnreachable = true;
+            probe.For.FailedProbe = sign;
         }
         else
         {
@@ -220,32 +264,55 @@ sealed class OffWatch(PoolDomain domain, Membership membership, IHostFence power
         }
     }
 
-    /// <summary>Asks the witnessed levels in their order, until one answers.</summary>
+    /// <summary>Asks all witnessed levels at once, because a controller without power takes 20 s to fail.</summary>
+    /// <remarks>R59: only the first level that answers can prove the host off.</remarks>
     async Task<Action> AskWhetherOffAsync(WatchedHost host, OffProof proof)
     {
         var record = host.Record;
         var boots = FencedBoots.TagsOf(record, await StoredActivations.ReadAsync(domain, record.Host));
-        foreach (var witness in host.Levels.Where(level => level.IsWitnessed).ToList())
+        var witnesses = host.Levels.Where(level => level.IsWitnessed).ToList();
+        var answers = witnesses.ConvertAll(witness => ReadStateAsync(record, witness, proof));
+        foreach (var (witness, answer) in witnesses.Zip(answers))
         {
-            try
+            if (await answer is not { } state)
             {
-                var state = await witness.Level.ReadStateAsync();
-                if (state != PowerState.Off || !IsCurrent(record, witness))
-                {
-                    break;
-                }
-                return () =>
-                {
-                    witness.NoteState(Now, state);
-                    proof.NoteOff(Now, boots);
-                };
+                continue;
             }
-            catch (Refusal failed)
+            if (state != PowerState.Off || !IsCurrent(record, witness))
             {
-                DiagnosticLog.Node.Debug($"fence level {witness.Level.Number} of '{record.Name}' has not answered: {failed.Message}");
+                break;
             }
+            return () =>
+            {
+                witness.NoteState(Now, state);
+                proof.NoteOff(Now, boots);
+            };
         }
+        await Task.WhenAll(answers);
         return () => { };
+    }
+
+    /// <returns>Null if the level does not answer.</returns>
+    static async Task<PowerState?> ReadStateAsync(HostRecord record, LevelWitness witness, OffProof proof)
+    {
+        PowerState? state = null;
+        try
+        {
+            state = await witness.Level.ReadStateAsync();
+        }
+        catch (Refusal failed)
+        {
+            DiagnosticLog.Node.Debug($"fence level {witness.Level.Number} of '{record.Name}' has not answered: {failed.Message}");
+        }
+        if (state == PowerState.On && !(proof.Powered?.Level.Number < witness.Level.Number))
+        {
+            proof.Powered = witness;
+        }
+        else if (state != PowerState.On && proof.Powered == witness)
+        {
+            proof.Powered = null;
+        }
+        return state;
     }
 
     /// <summary>R60: whether the level's files are still those that the witness is about.</summary>

@@ -16,6 +16,9 @@ sealed class PromptTime
         (since, until, readAt) = (isPrompt ? since : answeredAt, askedAt, answeredAt);
     }
 
+    /// <summary>R64: whether every read from that moment on was prompt. The first read after a gap is not.</summary>
+    public bool IsUnbrokenSince(TimeSpan moment) => since < moment;
+
     /// <summary>The time that counts between a moment and the last read.</summary>
     public TimeSpan After(TimeSpan moment) => until - (moment > since ? moment : since);
 }

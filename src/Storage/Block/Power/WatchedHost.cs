@@ -19,6 +19,12 @@ sealed class WatchedHost(HostRecord record, TimeSpan now)
     /// <summary>R58: the present generation has promised to renew every second.</summary>
     public bool Beats => beatingGeneration == Record.Generation;
 
+    /// <summary>R64: the generation that beats has promised that its networks are separate.</summary>
+    public bool HasSeparateNetworks { get; private set; }
+
+    /// <summary>When a read last showed a change of its host id.</summary>
+    public TimeSpan RenewedAt { get; private set; }
+
     /// <summary>When the fence files and the promise were last read.</summary>
     public TimeSpan? ReviewedAt { get; private set; }
 
@@ -39,6 +45,7 @@ sealed class WatchedHost(HostRecord record, TimeSpan now)
             return false;
         }
         (Record, seen) = (current, (sector.OwnerGeneration, sector.Timestamp));
+        RenewedAt = answeredAt;
         NoteLife(answeredAt);
         foreach (var level in Levels)
         {
@@ -50,10 +57,19 @@ sealed class WatchedHost(HostRecord record, TimeSpan now)
     public void NoteLife(TimeSpan at) => Proof = new(at);
 
     /// <summary>The silence before the promise was read does not count under it.</summary>
-    public void NotePromise(TimeSpan at)
+    public void NotePromise(TimeSpan at, bool hasSeparateNetworks)
     {
-        beatingGeneration = Record.Generation;
+        (beatingGeneration, HasSeparateNetworks) = (Record.Generation, hasSeparateNetworks);
         NoteLife(at);
+    }
+
+    /// <summary>R64: whether this host's own signs are those of a hang. The other hosts must be well too.</summary>
+    public bool SeemsHung(TimeSpan ioTimeout)
+    {
+        // A host that has answered a probe has a later proof.
+        var isSilent = Proof.Since == RenewedAt && Proof.FailedProbe == HostSign.Silent;
+        return Beats && HasSeparateNetworks && isSilent && Proof.Powered is not null && Time.IsUnbrokenSince(RenewedAt)
+            && Time.After(RenewedAt) > LeaseTiming.BeatWatchTime(ioTimeout);
     }
 
     /// <summary>R60: a level whose files have changed loses what it has reported.</summary>

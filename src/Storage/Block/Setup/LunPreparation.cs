@@ -54,7 +54,12 @@ static class LunPreparation
     static async Task<HostPreparation> PlanAsync(string lun, string[] luns, int? sectorSize, string[][] rows)
     {
         rows = [.. rows, .. await EncryptionRowsAsync(luns.Select(LunAccess.PathOf))];
-        var plain = new HostPreparation(LunAccess.StableNameOf(lun), NeedsWatchdog: true) { Plan = rows };
+        var isSeparate = luns.All(one => new LunTransport().IsSeparate(Sysfs.DirectoryOf(LunAccess.PathOf(one))));
+        if (isSeparate)
+        {
+            rows = [.. rows, ["networks", "separate, because every path is Fibre Channel or SAS: this host is fenced sooner if it hangs"]];
+        }
+        var plain = new HostPreparation(LunAccess.StableNameOf(lun), NeedsWatchdog: true) { Plan = rows, HasSeparateNetworks = isSeparate };
         // lvm2 cannot activate what is in a file.
         var devices = luns.Select(LunAccess.PathOf).Where(DeviceOpening.IsBlockDevice).ToArray();
         return devices is [] || await LvmLuns.PlanAsync(devices, sectorSize) is not HostPlan.Change change ? plain : plain with

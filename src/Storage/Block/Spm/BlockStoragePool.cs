@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Storage.Block.Power;
 using OvirtSpm.Storage.Block.Spm.Devices;
 using OvirtSpm.Storage.Block.Spm.Garbage;
@@ -29,6 +30,7 @@ sealed class BlockStoragePool : LeadingPool, IInterimPool
     readonly VolumeGroupWork work;
     readonly DiskRemoval disks;
     readonly HostFencing fencing;
+    readonly HostWithdrawal? withdrawal;
     readonly FencedRenewals fencedRenewals;
     readonly OffWatch? offWatch;
     readonly StoppedHosts? stoppedHosts;
@@ -69,7 +71,8 @@ sealed class BlockStoragePool : LeadingPool, IInterimPool
         ];
         var garbage = new GarbageCollection(
             term, Leases, maps, membership, volume => disks.DeleteAsync(new DeleteVolumeRequest(volume)), images.TidyRolesAsync, log);
-        fencing = new HostFencing(term, membership, power, this.offWatch = offWatch, counters, clock);
+        withdrawal = power is null ? null : new HostWithdrawal(term, membership, power, offWatch, () => WithdrawnGuests, clock);
+        fencing = new HostFencing(term, membership, power, this.offWatch = offWatch, withdrawal, counters, clock);
         deadHost = new(term, membership, log, power);
         stoppedHosts = power is null ? null : new StoppedHosts(term.Domain, membership, power, clock);
         fencedRenewals = new FencedRenewals(term, membership, askForView);
@@ -96,6 +99,9 @@ sealed class BlockStoragePool : LeadingPool, IInterimPool
         Connect(work, images, imager, live, rules, handlers, log);
     }
 
+    /// <summary>R65: records the stops of a host that has withdrawn; null on a node without guests.</summary>
+    public WithdrawnGuests? WithdrawnGuests { get; init; }
+
     public override int VolumeCount => term.Volumes.Group.LogicalVolumes.Count(lv => !SpecialVolumes.IsSpecial(lv.Name));
 
     /// <summary>The pool's warnings, cached for 3 s because they are polled every second and require a scan of all volumes.</summary>
@@ -110,10 +116,12 @@ sealed class BlockStoragePool : LeadingPool, IInterimPool
         .. VolumeWarnings.Ranked(fencing.Warnings, ProblemCode.FencingFailed),
         .. fencedRenewals.Warnings,
         .. stoppedHosts?.Warnings ?? [],
+        .. withdrawal?.Warnings ?? [],
         .. VolumeWarnings.Ranked(BlockedOperations, ProblemCode.TaskStuck),
     ];
 
-    public override Task TendAsync() => Task.WhenAll(fencedRenewals.CheckAsync(), stoppedHosts?.CheckAsync() ?? Task.CompletedTask);
+    public override Task TendAsync() => Task.WhenAll(
+        fencedRenewals.CheckAsync(), stoppedHosts?.CheckAsync() ?? Task.CompletedTask, withdrawal?.CheckAsync() ?? Task.CompletedTask);
 
     public Task EndInterimIfOffAsync() => term.Fence.Deposed is { } deposed && offWatch?.IsOff(deposed) == true
         ? fencing.FenceAsync(new() { Host = $"{deposed}" }, needsProof: true) : Task.CompletedTask;

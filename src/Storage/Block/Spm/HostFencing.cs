@@ -4,9 +4,11 @@ using OvirtSpm.Storage.Block.Power;
 
 namespace OvirtSpm.Storage.Block.Spm;
 
-/// <summary>R38 to R40: powers a host off, and then records that its activations are void.</summary>
+/// <summary>R38 to R40: powers a host off or has it withdraw, and then records that its activations are void.</summary>
 /// <param name="power">Null where no host can be fenced.</param>
-sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power, OffWatch? watch, PoolCounters counters, TimeProvider clock)
+sealed class HostFencing(
+    SpmTerm term, Membership membership, IHostFence? power, OffWatch? watch, HostWithdrawal? withdrawal, PoolCounters counters,
+    TimeProvider clock)
 {
     const string FoundOff =
         "The host was found off, and the pool does not switch such a host on. If it is suspended, boot it anew instead of resuming it";
@@ -55,6 +57,14 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             {
                 throw Refusal.Conflict($"{host} is on the SPM's own machine. Move the role first with 'spm host handover'.");
             }
+            if (request.Withdraw is not null)
+            {
+                return await WithdrawAsync(host, request);
+            }
+            if (request.Force && watch?.IsOff(id) != true && await TryWithdrawAsync(host, request) is { } withdrawn)
+            {
+                return withdrawn;
+            }
             if (power?.Covers(record) != true)
             {
                 throw Refusal.NotFound($"the SPM, '{membership.Identity.Name}', has no fence agent for {host}. Configure one on every "
@@ -71,6 +81,10 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
             if (!request.Force)
             {
                 RefuseRepetition(host);
+                if (!request.OnlyIfOff && watch is not null && await watch.FindHangAsync(id) is { Powered: { } level } hang)
+                {
+                    return await AttemptAsync(host, power, level.Level.Switch, hang);
+                }
                 // An agent is not run for a host that may be renewing its host id.
                 RefuseUnlessExpired(host, isOff: true);
             }
@@ -170,6 +184,37 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
+    /// <summary>R65: the host's own node ends its writes, so nothing is switched.</summary>
+    async Task<FenceHostReply> WithdrawAsync(KnownHost host, FenceHostRequest request)
+    {
+        if (withdrawal is null)
+        {
+            throw Refusal.Unsupported($"{host} cannot be asked to withdraw without a running node.");
+        }
+        if (!request.Force)
+        {
+            await withdrawal.RefuseUnlessAloneAsync(host);
+        }
+        var volumes = await withdrawal.RunAsync(
+            host, request.Force ? null : request.Withdraw, Timeout(host), boots => CommitAsync(host, boots));
+        unreachable.TryRemove(host.Id, out _);
+        counters.Fenced(true, $"{host} has lost its storage, and has withdrawn; volumes released: {volumes}");
+        return new FenceHostReply(host.Id, host.Name, volumes) { Withdrawn = true };
+    }
+
+    async Task<FenceHostReply?> TryWithdrawAsync(KnownHost host, FenceHostRequest request)
+    {
+        try
+        {
+            return await WithdrawAsync(host, request);
+        }
+        catch (Refusal refused) when (refused.Code is RefusalCode.Conflict or RefusalCode.Unsupported)
+        {
+            DiagnosticLog.Node.Debug($"{refused.Message}");
+            return null;
+        }
+    }
+
     void NoteFailure(KnownHost host, string why) => counters.Fenced(false, $"fencing {host} failed, and its volumes stay blocked: {why}");
 
     void RefuseUnlessExpired(KnownHost host, bool isOff)
@@ -182,7 +227,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         }
     }
 
-    /// <summary>R38: fails unless the host id has expired and the host is unreachable or has lost its storage.</summary>
+    /// <summary>R38: fails unless the host id has expired and the host does not answer.</summary>
     async Task<HostSign> RefuseIfAliveAsync(KnownHost host, IHostFence fence, bool isOff)
     {
         RefuseUnlessExpired(host, isOff);
@@ -191,6 +236,11 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         {
             throw Refusal.Conflict($"{host} is not fenced: its machine answers at {membership.Identity.Show(host.Record!.Url)}, "
                 + "so its guests may be running.");
+        }
+        if (sign is HostSign.HasLostStorage or HostSign.HasWithdrawn)
+        {
+            throw Refusal.Conflict($"{host} is not fenced: it has lost its storage, but it answers, so its guests may resume. "
+                + $"'spm host fence {Shell.Word(host.Name)}' ends them, and releases their volumes.");
         }
         if (!await membership.IsUnchangedAsync(host.View))
         {
@@ -211,19 +261,20 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     }
 
     Task CommitAsync(KnownHost host, IReadOnlyList<string> boots) =>
-        term.CommitAsync($"fence host id {host.Id}", $"{host} is off, but its volumes were not released", draft =>
+        term.CommitAsync($"fence host id {host.Id}", $"{host} has stopped writing, but its volumes were not released", draft =>
         {
             var earlierBoots = FencedBoot.In(draft.Tags).Where(old => old.Host == host.Id).Select(old => old.Tag);
             return draft.ReplaceVgTags([.. earlierBoots, .. AttemptTags(draft.Tags, host.Id)], [.. boots]);
         });
 
-    async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence, HostSwitch found)
+    /// <param name="hang">R64: the evidence of a hang; null after R38's wait, or for an operator.</param>
+    async Task<FenceHostReply> AttemptAsync(KnownHost host, IHostFence fence, HostSwitch found, OffProof? hang = null)
     {
         FenceHostReply reply;
         running[host.Id] = true;
         try
         {
-            reply = await PowerCycleAsync(host, fence, found);
+            reply = await PowerCycleAsync(host, fence, found, hang);
         }
         catch (Refusal failed)
         {
@@ -241,7 +292,7 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         return reply;
     }
 
-    async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence, HostSwitch found)
+    async Task<FenceHostReply> PowerCycleAsync(KnownHost host, IHostFence fence, HostSwitch found, OffProof? hang)
     {
         // R39, H1: read the map before the power-off, so that every boot found in it has ended afterwards.
         var map = await StoredActivations.ReadAsync(term.Domain, host.Id);
@@ -249,11 +300,11 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         // Record the attempt first, because a misconfigured agent may power off the SPM itself. The commit also confirms the term.
         await RecordAttemptsAsync(host, AttemptsOn(host) + 1);
         Refusal? failure = null;
-        string? staysOff;
+        Task<string?> poweringOn;
         try
         {
             await found.OffAsync();
-            await RefuseSignsOfLifeAsync(host, fence);
+            await RefuseSignsOfLifeAsync(host, fence, hang);
             await CommitAsync(host, boots);
         }
         catch (Refusal failed)
@@ -263,14 +314,29 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
         finally
         {
             // R39: an agent that failed may still have cut the power, possibly of another machine.
-            staysOff = await PowerOnAsync(found);
+            poweringOn = PowerOnAsync(found);
         }
+        if (failure is null && hang is not null)
+        {
+            // R64: the guests do not wait for the power to return.
+            _ = ReportIfStillOffAsync(host, poweringOn).NoteDefects("powering a fenced host on");
+            return new FenceHostReply(host.Id, host.Name, map.Active().Count());
+        }
+        var staysOff = await poweringOn;
         if (failure is null)
         {
             return new FenceHostReply(host.Id, host.Name, map.Active().Count()) { Problem = staysOff };
         }
         throw staysOff is null || found.WasOff ? failure
             : new Refusal(failure.Code, $"{failure.Message} Powering on failed, too: {staysOff}");
+    }
+
+    async Task ReportIfStillOffAsync(KnownHost host, Task<string?> poweringOn)
+    {
+        if (await poweringOn is { } why)
+        {
+            counters.Fenced(false, $"{host} was fenced, and is still off: {why}");
+        }
     }
 
     /// <returns>Why the host stays off; null if it was powered on.</returns>
@@ -293,38 +359,38 @@ sealed class HostFencing(SpmTerm term, Membership membership, IHostFence? power,
     }
 
     /// <summary>R39: verifies the power-off, because an agent may control the wrong machine or falsely report success.</summary>
-    async Task RefuseSignsOfLifeAsync(KnownHost host, IHostFence fence)
+    async Task RefuseSignsOfLifeAsync(KnownHost host, IHostFence fence, OffProof? hang)
     {
         var keeper = membership.Keeper!;
         var before = await keeper.PeekAsync(host.Id);
-        var silence = (before?.OwnerGeneration, before?.Timestamp) == (host.View.Generation, host.View.Timestamp)
-            ? Now - host.View.Since : TimeSpan.Zero;
-        var pause = Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
-        await Task.WhenAll(pause, AwaitLastWritesAsync(host));
-        var sign = await fence.ProbeAsync(host.Record!) is HostSign.Answers or HostSign.HasLostStorage
-            ? $"its machine still answers at {membership.Identity.Show(host.Record!.Url)}"
-            : before is null || await keeper.PeekAsync(host.Id) != before ? "its host id has changed since, or cannot be read" : null;
+        var settling = LastWrites.AwaitAsync(keeper, host.Id, Timeout(host), clock);
+        // R64: a host that beats needs no longer silence, and the watch keeps probing it.
+        if (hang is null)
+        {
+            var silence = (before?.OwnerGeneration, before?.Timestamp) == (host.View.Generation, host.View.Timestamp)
+                ? Now - host.View.Since : TimeSpan.Zero;
+            await Pause.ForAsync(LeaseTiming.CloneWatchTime(Timeout(host)) - silence, clock, CancellationToken.None);
+            await settling;
+        }
+        var answers = await fence.ProbeAsync(host.Record!) is not (HostSign.Silent or HostSign.Unknown);
+        await settling;
+        string? sign = null;
+        if (answers)
+        {
+            sign = $"its machine still answers at {membership.Identity.Show(host.Record!.Url)}";
+        }
+        else if (before is null || await keeper.PeekAsync(host.Id) != before)
+        {
+            sign = "its host id has changed since, or cannot be read";
+        }
+        else if (hang is not null && !await watch!.IsStillSilentAsync(host.Id, hang))
+        {
+            sign = "it has renewed its host id or answered meanwhile";
+        }
         if (sign is not null)
         {
             await RecordAttemptsAsync(host, FenceAttempts.Limit);
             throw Refusal.Conflict($"the fence agent reports that {host} is off, but {sign}. Check which machine the agent controls.");
-        }
-    }
-
-    /// <summary>R59: lets the writes land that had left the host. Storage that stays slow must not keep its guests down for good.</summary>
-    async Task AwaitLastWritesAsync(KnownHost host)
-    {
-        var (time, offAt) = (new PromptTime(), Now);
-        while (Now - offAt < LeaseTiming.ExpiryOf(Timeout(host)))
-        {
-            var askedAt = Now;
-            var sector = await membership.Keeper!.PeekAsync(host.Id);
-            time.NoteRead(askedAt, Now, isSound: sector is not null);
-            if (time.After(offAt) >= OffProof.SettleTime(Timeout(host)))
-            {
-                return;
-            }
-            await Pause.ForAsync(LeaseTiming.RenewalPause, clock, CancellationToken.None);
         }
     }
 

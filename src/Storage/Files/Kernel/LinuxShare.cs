@@ -286,7 +286,7 @@ internal sealed unsafe class LinuxShare(string path, string allowed = AllowedPat
     string At(string path) => path.Length == 0 ? Path : $"{Path}/{path}";
 
     Task<T> UnlessStoppedAsync<T>(Func<T> change) =>
-        threads.RunAsync(() => areWritesStopped ? throw RevertAlarm.StoppedWrite(Path) : change());
+        threads.RunAsync(() => areWritesStopped ? throw HaltAlarm.StoppedWrite(Path) : change());
 
     Task<T> QueryAsync<T>(Func<T> read) => reads.TrackAsync(threads.RunAsync(read));
 

@@ -20,7 +20,7 @@ public sealed class RevertedLunTests
 
         await Assert.ThrowsAsync<Refusal>(() => term.Extension.ExtendAsync(Extend(kept, 3)));
 
-        Assert.True(term.Domain.Revert.IsRaised);
+        Assert.True(term.Domain.Halt.IsRaised);
         Assert.Contains(await TestDomain.VolumesAsync(term.Lun), volume => volume.Volume == $"{deleted}");
         await Assert.ThrowsAsync<IOException>(() => term.Domain.Ids.WriteAsync(0, new byte[512]).AsTask());
     }
@@ -50,12 +50,12 @@ public sealed class RevertedLunTests
         await term.CreateAsync();
         await follower.DetectMoveAsync();
         await term.EndAsync();
-        Assert.False(follower.Revert.IsRaised);
+        Assert.False(follower.Halt.IsRaised);
 
         term.Lun.RevertTo(snapshot);
         await follower.DetectMoveAsync();
 
-        Assert.True(follower.Revert.IsRaised);
+        Assert.True(follower.Halt.IsRaised);
     }
 
     [Fact]
@@ -71,7 +71,7 @@ public sealed class RevertedLunTests
         await follower.DetectMoveAsync();
         await term.Extension.ExtendAsync(Extend(kept, 3));
 
-        Assert.False(follower.Revert.IsRaised || term.Domain.Revert.IsRaised);
+        Assert.False(follower.Halt.IsRaised || term.Domain.Halt.IsRaised);
         Assert.DoesNotContain(await TestDomain.VolumesAsync(term.Lun), volume => volume.Volume == $"{deleted}");
         await term.EndAsync();
     }

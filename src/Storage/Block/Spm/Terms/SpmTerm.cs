@@ -57,7 +57,7 @@ sealed class SpmTerm : ITerm
             var read = opened is OpenOutcome.Opened { Read: var good } ? good : ((OpenOutcome.Refused)opened).Read;
             if (await domain.RevertCheck.ExamineAsync(read, expected))
             {
-                return new TermStart.Failed($"the storage has been reverted: {await domain.Revert.Raised}");
+                return new TermStart.Failed($"the storage has been reverted: {await domain.Halt.Raised}");
             }
             var before = await place.ReadAsync(read.Group);
             if (await HeaderRescue.RestoreAsync(domain, read, before, fence) is { } rescued)
