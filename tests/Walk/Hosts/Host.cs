@@ -42,7 +42,8 @@ sealed class Host
                 activation = Devices is not null && pool.IsBlock(domain) ? "auto" : null,
                 restartGuests = pool.Resident is null ? (bool?)null : true,
                 // R64: a host without power looks hung, because its agent reports "on".
-                separateNetworks = pool.Resident is null || number % 2 == 0 ? (bool?)null : true,
+                separateNetworks = pool.Resident is not null && number % 2 == 1 && pool.HasOption("host fence", "withdraws")
+                    ? true : (bool?)null,
                 // Hosts that all pick an id at once collide, which delays the start.
                 hostId = number == 1 ? (int?)null : number,
             }, new JsonSerializerOptions { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull }));
