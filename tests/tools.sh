@@ -26,7 +26,7 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst [xorrisofs]=xorriso
     [json_xs]=libjson-xs-perl [perlcritic]=libperl-critic-perl [swtpm]=swtpm
     [corosync]=corosync [pacemakerd]='pacemaker resource-agents' [crm_mon]=pacemaker-cli-utils [chattr]=e2fsprogs
-    [swtpm_setup]='swtpm-tools ovmf' [crm]=crmsh
+    [swtpm_setup]='swtpm-tools ovmf' [sshd]=openssh-server [crm]=crmsh
     [fence_ipmilan]=fence-agents [ipmitool]=ipmitool [ipmi_sim]=openipmi [parted]=parted [cryptsetup]=cryptsetup-bin)
 
 have() { command -v "$1" >/dev/null 2>&1; }

@@ -9,12 +9,14 @@ static class MigrationStreams
     const int BufferBytes = 256 << 10;
 
     /// <summary>Copies in both directions until one has ended. Both programs notice a broken connection by themselves.</summary>
-    public static async Task JoinAsync(Stream local, Stream remote, CancellationToken stop)
+    /// <returns>Whether the remote side has ended first.</returns>
+    public static async Task<bool> JoinAsync(Stream local, Stream remote, CancellationToken stop)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task[] copies = [local.CopyToAsync(remote, BufferBytes, ended.Token), remote.CopyToAsync(local, BufferBytes, ended.Token)];
-        await Task.WhenAny(copies);
+        var first = await Task.WhenAny(copies);
         await ended.CancelAsync();
         await Task.WhenAll(copies).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return first == copies[1];
     }
 }

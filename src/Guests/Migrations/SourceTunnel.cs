@@ -9,7 +9,7 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCu
     readonly CancellationTokenSource closed = new();
     readonly List<Task> streams = [];
 
-    /// <summary>Why the destination has not opened a stream. libvirt would only report a closed socket.</summary>
+    /// <summary>Why a stream has failed at the destination. libvirt would only report a closed socket.</summary>
     public string? Failure { get; private set; }
 
     /// <returns>The path of a socket that accepts one connection.</returns>
@@ -54,7 +54,11 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCu
         try
         {
             await using var remote = await destination.OpenAsync(id, stream, closed.Token);
-            await MigrationStreams.JoinAsync(local, remote, closed.Token);
+            if (await MigrationStreams.JoinAsync(local, remote, closed.Token) && stream == MigrationStreams.Libvirt
+                && !closed.IsCancellationRequested)
+            {
+                Failure ??= "the connection to its node or its libvirt has broken";
+            }
         }
         catch (Exception failed) when (failed is Refusal or HttpRequestException or IOException or SocketException)
         {

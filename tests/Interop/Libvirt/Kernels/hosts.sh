@@ -4,6 +4,7 @@
 #   start_hosts PROGRAM     boots host1 and host2, whose command `spm` is that program
 #   start_alone PROGRAM KERNEL-OPTION...     boots only host1, without a network, and leaves the script 'prepare' to the caller
 #   start_confined PROGRAM  the same, with Debian's AppArmor profiles for libvirt enforced
+#   start_confined_hosts PROGRAM     boots both hosts with those profiles, and with systemd
 #   on HOST COMMAND         runs a command as root, logs it, and leaves its output in `output`; a failure stops the script
 #   await HOST CONDITION    polls until a command succeeds
 #   power_off HOST
@@ -111,7 +112,7 @@ allowed_cpus() { awk '$1 == "Cpus_allowed_list:" { print $2 }' /proc/self/status
 boot_with_network() {
     ip tuntap add "tap$1" mode tap
     ip link set "tap$1" master switch up
-    boot "$1" "$2" "eth0=tuntap,tap$1,02:00:00:00:00:0$1"
+    boot "$1" "$2" "eth0=tuntap,tap$1,02:00:00:00:00:0$1" "${@:3}"
 }
 
 start_alone() {
@@ -120,26 +121,45 @@ start_alone() {
     read_exit_code host1
 }
 
-start_confined() {
-    start_alone "$1" lsm=apparmor
+confine() {
     sed -i 's/security_driver = "none"/security_driver = "apparmor"/' prepare
-    on host1 "cp -a '$SPM_UML'/apparmor/etc/apparmor{,.d} /etc; cp '$SPM_UML/apparmor/sbin/apparmor_parser' /usr/sbin
+    on "$1" "cp -a '$SPM_UML'/apparmor/etc/apparmor{,.d} /etc; cp '$SPM_UML/apparmor/sbin/apparmor_parser' /usr/sbin
         cp -a '$SPM_UML/apparmor/usr/share/apparmor-features' /usr/share"
-    on host1 'mount -t securityfs none /sys/kernel/security; cd /etc/apparmor.d; mkdir -p local/abstractions
+    on "$1" 'mountpoint -q /sys/kernel/security || mount -t securityfs none /sys/kernel/security
+        cd /etc/apparmor.d; mkdir -p local/abstractions
         touch local/{abstractions/libvirt-qemu,usr.lib.libvirt.virt-aa-helper,usr.sbin.libvirtd}
         apparmor_parser --replace --skip-cache usr.lib.libvirt.virt-aa-helper usr.sbin.libvirtd'
 }
 
-start_hosts() {
-    local host cpus
+start_confined() {
+    start_alone "$1" lsm=apparmor
+    confine host1
+}
+
+# boot_both PROGRAM KERNEL-OPTION...
+boot_both() {
+    local cpus
     cpus=$(allowed_cpus)
     create_files "$1"
     ip link add switch type bridge
     ip link set switch up
-    boot_with_network 1 "${cpus%%[-,]*}"
-    boot_with_network 2 "${cpus##*[-,]}"
+    boot_with_network 1 "${cpus%%[-,]*}" "${@:2}"
+    boot_with_network 2 "${cpus##*[-,]}" "${@:2}"
+    read_exit_code host1
+    read_exit_code host2
+}
+
+start_hosts() {
+    boot_both "$1"
+    on host1 '. /outside/prepare'
+    on host2 '. /outside/prepare'
+}
+
+start_confined_hosts() {
+    local host
+    boot_both "$1" lsm=apparmor with_systemd=1
     for host in host1 host2; do
-        read_exit_code "$host"
+        confine "$host"
         on "$host" '. /outside/prepare'
     done
 }

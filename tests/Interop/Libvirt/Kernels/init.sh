@@ -35,7 +35,7 @@ cd "$root"
 mount -n --move . /
 # Each line on the second console starts the file 'command', and is answered with its exit code.
 # shellcheck disable=SC2016 # expanded by the new shell
-exec chroot . bash -c '
+serve='
     exec <>/dev/tty1 >&0
     stty -echo -onlcr
     cd /outside
@@ -44,3 +44,13 @@ exec chroot . bash -c '
         bash -e -o pipefail "host$number/command" </dev/null >"host$number/output" 2>&1
         echo $?
     done'
+[[ -n ${with_systemd:-} ]] || exec chroot . bash -c "$serve"
+
+# systemd gets only these units, and those that the caller adds.
+mkdir run/units
+echo "$serve" >run/serve
+for target in sysinit basic; do printf '%s\n' '[Unit]' DefaultDependencies=no >"run/units/$target.target"; done
+printf '%s\n' '[Unit]' Wants=serve.service >run/units/default.target
+printf '%s\n' '[Service]' "Environment=number=$number HOME=/root" 'ExecStart=/bin/bash /run/serve' >run/units/serve.service
+rm -f etc/hostname
+SYSTEMD_UNIT_PATH=/run/units SYSTEMD_GENERATOR_PATH=/run/none exec chroot . /lib/systemd/systemd
