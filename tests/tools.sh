@@ -184,13 +184,26 @@ unpack_agent() {
 
 # User-Mode Linux, with modprobe, the server of NFS and AppArmor's profiles. Its first process mounts a file system on 'layer'.
 unpack_uml() {
+    unpack_uml_kernel && unpack_apparmor
+}
+
+# The profiles must match the system's libvirt, and debian13.sh shares this folder. Debian 13 has them in further packages.
+unpack_apparmor() {
+    local release target packages=(apparmor libvirt-daemon-system)
+    release=$(cut -d. -f1 /etc/debian_version)
+    target=$tools/uml/apparmor-$release
+    [[ -d $target ]] && return 0
+    [[ $release == 12 ]] || packages+=(libvirt-daemon libvirt-daemon-common libvirt-daemon-driver-qemu)
+    rm -rf "$target.new"
+    mkdir "$target.new" && (cd "$target.new" && download "${packages[@]}" &&
+        for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -f ./*.deb) && mv -T "$target.new" "$target"
+}
+
+unpack_uml_kernel() {
     local target=$tools/uml temporary=$tools/uml.$$ packages
-    # An older clone may have unpacked less.
-    [[ -x $target/usr/bin/linux.uml && -d $target/apparmor ]] && return 0
+    [[ -x $target/usr/bin/linux.uml ]] && return 0
     rm -rf "$target" "$tools"/uml.[0-9]*
-    mkdir -p "$temporary"/{layer,apparmor} || return 1
-    (cd "$temporary/apparmor" && download apparmor libvirt-daemon-system &&
-        for package in *.deb; do dpkg -x "$package" . || exit 1; done && rm -f ./*.deb) || return 1
+    mkdir -p "$temporary/layer" || return 1
     packages=$(nfs_libraries)
     [[ -n $packages ]] || return 1
     # shellcheck disable=SC2086 # one word per package

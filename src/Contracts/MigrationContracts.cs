@@ -23,5 +23,4 @@ public sealed record TunnelReply(bool HasMigrationHost);
 
 /// <summary>G13: what the destination knows about a migration whose tunnel has closed.</summary>
 /// <param name="HasCopy">It has a QEMU of the guest.</param>
-/// <param name="MayHaveRun">The guest has run there, or that is not known any more.</param>
-public sealed record TunnelOutcome(bool HasCopy, bool MayHaveRun);
+public sealed record TunnelOutcome(bool HasCopy);

@@ -7,16 +7,15 @@ namespace OvirtSpm.Guests.Tests;
 public sealed class SourceFactsTests
 {
     [Theory]
-    [InlineData("Halted", "writer", "lun", "Resume")]
-    [InlineData("Halted", "writer", "files", "AskDestination")]
+    [InlineData("Halted", "writer", "lun", "AskDestination")]
     [InlineData("Halted", "yielded", "lun", "Wait")]
     [InlineData("Running", "yielded", "lun", "Wait")]
     [InlineData("Running", "lost", "lun", "Kill")]
-    [InlineData("Unknown", "lost", "files", "Kill")]
+    [InlineData("Unknown", "lost", "lun", "Kill")]
     [InlineData("Unknown", "writer", "lun", "Wait")]
     [InlineData("Migrating", "leaving", "lun", "Abort")]
     [InlineData("Running", "leaving", "lun", "Wait")]
-    [InlineData("Running", "writer", "files", "Keep")]
+    [InlineData("Running", "writer", "lun", "Keep")]
     [InlineData("Paused", "writer", "lun", "Keep")]
     [InlineData("Halted", "writer", "paused by its user", "Keep")]
     [InlineData("Halted", "none", "no disks", "Keep")]
@@ -24,10 +23,7 @@ public sealed class SourceFactsTests
         string state, string disks, string guest, string step)
     {
         var migration = new TunnelRequest(Guid.Empty, Guid.Empty, "vm", Runs: guest != "paused by its user", Autostart: false);
-        var note = new MigrationNote(migration, IsSource: true, Guid.Empty, Peer: 2)
-        {
-            HasDisks = disks != "none", HasFiles = guest == "files",
-        };
+        var note = new MigrationNote(migration, IsSource: true, Guid.Empty, Peer: 2) { HasDisks = disks != "none" };
         var use = new DiskUseReply(Writes: disks is "writer" or "leaving", Runs: false, Leaves: disks is "leaving" or "yielded")
         {
             IsLost = disks == "lost",
@@ -38,13 +34,24 @@ public sealed class SourceFactsTests
         Assert.Equal(step, $"{facts.Decide()}");
     }
 
-    [Fact]
-    public void G13_a_guest_with_files_resumes_only_on_the_word_of_the_destination()
+    [Theory]
+    [InlineData(false, "it has no copy", "Resume")]
+    [InlineData(false, "it has a copy", "Wait")]
+    [InlineData(false, "it still has a copy", "Resume")]
+    [InlineData(false, "its node is silent", "Resume")]
+    [InlineData(false, "its host is gone", "Resume")]
+    [InlineData(true, "it has no copy", "Kill")]
+    [InlineData(true, "it has a copy", "Wait")]
+    [InlineData(true, "it still has a copy", "Wait")]
+    [InlineData(true, "its node is silent", "Wait")]
+    [InlineData(true, "its host is gone", "Kill")]
+    public void G13_a_guest_never_resumes_after_its_destination_has_changed_a_file(bool hasWritten, string destination, string step)
     {
-        Assert.Equal(SourceStep.Resume, SourceFacts.DecideBy(new(HasCopy: false, MayHaveRun: false), isGone: false));
-        Assert.Equal(SourceStep.Kill, SourceFacts.DecideBy(new(HasCopy: false, MayHaveRun: true), isGone: false));
-        Assert.Equal(SourceStep.Wait, SourceFacts.DecideBy(new(HasCopy: true, MayHaveRun: false), isGone: false));
-        Assert.Equal(SourceStep.Wait, SourceFacts.DecideBy(outcome: null, isGone: false));
-        Assert.Equal(SourceStep.Kill, SourceFacts.DecideBy(outcome: null, isGone: true));
+        var answers = destination is not ("its node is silent" or "its host is gone");
+        var outcome = answers ? new TunnelOutcome(HasCopy: destination != "it has no copy") : null;
+
+        var next = SourceFacts.DecideBy(outcome, destination == "its host is gone", destination == "it still has a copy", hasWritten);
+
+        Assert.Equal(step, $"{next}");
     }
 }

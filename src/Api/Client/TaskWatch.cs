@@ -155,7 +155,8 @@ sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
     {
         if (owner != TaskOwner.Spm)
         {
-            return $"{lost.Message} 'spm volume list' shows the outcome.";
+            var list = Reply.Kind.StartsWith("guest-", StringComparison.Ordinal) ? "spm guest list --all" : "spm volume list";
+            return $"{lost.Message} '{list}' shows the outcome.";
         }
         var stopped = $"the SPM that ran task {Reply.Task} stopped before making any change. It is safe to retry";
         return Reply.Kind == "move" ? $"{stopped} in a minute, when the source domain has released the disk." : $"{stopped}.";

@@ -49,7 +49,7 @@ static class DiskRoutes
             (string guest, DeleteGuestSnapshotRequest request) => request with { Disk = guest })),
         OfGuest(new(Post, $"{Guest}/restore", Role.Admin, "guest restore '{guest}' in place",
             (string guest, HoldGuestRequest request) => request with { Disk = guest })),
-        OfGuest(new(Post, $"{Guest}/migration", Role.Admin, "guest migrate '{guest}' to '{to}'",
+        OfGuest(new(Post, $"{Guest}/migration", Role.Admin, "guest migrate '{guest}'",
             (string guest, MigrateGuestRequest? request) => (request ?? new()) with { Disk = guest })),
         // H9: a revert brings back old XML.
         OfGuest(new(Post, $"{Guest}/revert", Role.Admin, "snapshot revert of guest '{guest}' '{snapshot}'",

@@ -40,7 +40,7 @@ static class MigrationRoutes
             {
                 using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, app.Lifetime.ApplicationStopping);
                 await using var local = new NetworkStream(socket);
-                await MigrationStreams.JoinAsync(local, await upgrade.UpgradeAsync(), end.Token);
+                await MigrationStreams.JoinAsync(local, await upgrade.UpgradeAsync(), beforeSend: null, end.Token);
             });
         });
         app.MapDelete("/v1/tunnels/{tunnel}", Role.Member, "close tunnel {tunnel}", async (Guid tunnel, HttpContext http) =>

@@ -14,17 +14,17 @@ sealed record MigrationNote(TunnelRequest Migration, bool IsSource, Guid Domain,
     /// <summary>On the source: the guest has writable disks in the pool.</summary>
     public bool HasDisks { get; init; }
 
-    /// <summary>On the source: some of them are files, so the destination can write to them without asking.</summary>
-    public bool HasFiles { get; init; }
+    /// <summary>On the source: the paths of its writable files, to which the destination can write without asking.</summary>
+    public IReadOnlyList<string> Files { get; init; } = [];
+
+    /// <summary>Their modification times from before libvirt asked the destination to run the guest; null until then.</summary>
+    public IReadOnlyList<DateTime>? FileTimes { get; init; }
 
     /// <summary>On the source: the tunnel has closed, so libvirt cannot complete the migration any more.</summary>
     public bool IsCut { get; init; }
 
     /// <summary>The node has destroyed this host's copy of the guest.</summary>
     public bool WasKilled { get; init; }
-
-    /// <summary>On the destination: the guest has run here.</summary>
-    public bool HasRun { get; init; }
 
     /// <summary>On the destination: the note is kept only for the source's question.</summary>
     public bool IsSettled { get; init; }

@@ -18,19 +18,29 @@ sealed class QemuAccess(string? guestGroup)
         }
     }
 
+    public void AdmitToFile(string path) => Admit(path, isFile: true);
+
     public void Admit(DiskLayer layer)
     {
-        if (layer.IsDevice || GroupName is not { } known)
+        if (!layer.IsDevice)
+        {
+            Admit(layer.Path, layer.IsFile);
+        }
+    }
+
+    void Admit(string path, bool isFile)
+    {
+        if (GroupName is not { } known)
         {
             return;
         }
         try
         {
             var group = new SocketGroup(known, "--guest-group");
-            group.AdmitTo(layer.Path);
-            if (!layer.IsFile)
+            group.AdmitTo(path);
+            if (!isFile)
             {
-                group.AdmitThrough(Path.GetDirectoryName(layer.Path)!);
+                group.AdmitThrough(Path.GetDirectoryName(path)!);
             }
         }
         catch (UnauthorizedAccessException)

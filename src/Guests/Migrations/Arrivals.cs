@@ -78,7 +78,7 @@ sealed class Arrivals(MigrationHost host) : IMigrationArrivals
             await arrival.Settled.Task.WaitAsync(OutcomeWait, host.Live.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var note = MigrationNote.ReadAll(Root).Find(one => one.Migration.Id == id && one.Peer == source);
-        return note is null ? new(HasCopy: false, MayHaveRun: true) : new(host.HasQemu(note.Migration), note.HasRun);
+        return new(HasCopy: note is not null && host.HasQemu(note.Migration));
     }
 
     /// <summary>After a restart of the node, which has closed the tunnel.</summary>
@@ -146,16 +146,11 @@ sealed class Arrivals(MigrationHost host) : IMigrationArrivals
         var (uses, hasSilence) = await host.UsesAsync(migration.Guest);
         if (uses.Exists(use => use.IsLost))
         {
-            Change(arrival.Note with { HasRun = migration.Runs, WasKilled = true });
+            Change(arrival.Note with { WasKilled = true });
             host.Kill(migration, "the guest has stayed on its source");
             return false;
         }
-        if (state is not (CopyState.Running or CopyState.Paused))
-        {
-            return false;
-        }
-        Change(arrival.Note with { HasRun = migration.Runs });
-        if (hasSilence || !uses.TrueForAll(use => use.Writes))
+        if (state is not (CopyState.Running or CopyState.Paused) || hasSilence || !uses.TrueForAll(use => use.Writes))
         {
             return false;
         }

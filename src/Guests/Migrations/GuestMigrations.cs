@@ -22,7 +22,8 @@ sealed class GuestMigrations(MigrationHost host) : IMigrationSource
             await Coordination.Pause.ForAsync(TimeSpan.FromMilliseconds(100), host.Live.Clock, stop);
         }
         interrupted.FindAll(note => note is { IsSource: false, IsSettled: false }).ForEach(Arrivals.Resume);
-        await Task.WhenAll(interrupted.Where(note => note.IsSource).Select(note => new SourceSettling(host, note).RunAsync()));
+        var sent = interrupted.Where(note => note.IsSource).Select(note => new SourceSettling(host, note) { HasNodeRestarted = true });
+        await Task.WhenAll(sent.Select(settling => settling.RunAsync()));
     }
 
     public async Task<string> FindAsync(string guest)
@@ -48,10 +49,12 @@ sealed class GuestMigrations(MigrationHost host) : IMigrationSource
         RefuseUnfit(guest, state, uses);
         var migration = new TunnelRequest(
             Guid.NewGuid(), guest.Uuid, guest.Name, Runs: state == CopyState.Running, host.Folder.HasAutostart(guest.Name));
-        // A domain that does not answer may have files of the guest.
+        var files = guest.Disks.Where(disk => !disk.ReadOnly).SelectMany(disk => disk.Layers.Take(1))
+            .Where(top => top.Type is not ("block" or "network") && DiskPaths.EndsWithUuid(top.Path));
         var note = new MigrationNote(migration, IsSource: true, host.Domain, order.Destination.HostId)
         {
-            WasDefined = host.IsDefined(migration), HasDisks = uses is not [], HasFiles = hasSilence || uses.Exists(use => use.AreFiles),
+            WasDefined = host.IsDefined(migration), HasDisks = uses is not [],
+            Files = hasSilence || uses.Exists(use => use.AreFiles) ? [.. files.Select(top => top.Path)] : [],
         };
         var isShared = uses.Exists(use => use.AreFiles) && await IsSafeAsync(guest);
         lock (gate)

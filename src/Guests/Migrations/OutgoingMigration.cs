@@ -9,6 +9,7 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
     readonly SourceSettling settling = new(host, note);
     readonly Convergence convergence = new(order.Request.TimeoutSeconds is { } limit ? TimeSpan.FromSeconds(limit) : null);
     bool isDestinationGone, hasBegunCopy;
+    string? tunnelFailure;
 
     /// <summary>The pool knows that both hosts share the guest's files.</summary>
     public bool IsShared { get; init; }
@@ -20,17 +21,19 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
     /// <summary>Call this once the note is written. It is settled in any case, if need be after this has returned.</summary>
     public async Task RunAsync(IProgress<double> progress, Action<string> reportWait, CancellationToken stop)
     {
-        string? failure;
+        Task<string?> migrating;
         Task settled;
         try
         {
-            failure = await MigrateAsync(progress, reportWait, stop);
+            migrating = await MigrateAsync(progress, reportWait, stop);
         }
         finally
         {
             settled = settling.RunAsync();
         }
-        await settled.WaitAsync(SettleWait, host.Live.Clock, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(migrating, settled).WaitAsync(SettleWait, host.Live.Clock, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var failure = migrating.IsCompleted ? await migrating : "libvirt has not reported its end";
         if (failure is null || settling.HasLeft)
         {
             return;
@@ -40,7 +43,7 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
         {
             stop.ThrowIfCancellationRequested();
         }
-        throw Explain(failure.TrimEnd('.'), stays, settled.IsCompleted);
+        throw Explain((tunnelFailure ?? failure).TrimEnd('.'), stays, settled.IsCompleted);
     }
 
     Refusal Explain(string failure, bool stays, bool isSettled)
@@ -62,8 +65,9 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
         return stays && isSettled && (isDestinationGone || !hasBegunCopy) ? refusal.Because(IMigrationSource.OfDestination) : refusal;
     }
 
-    /// <returns>Why it has failed; null if it has succeeded.</returns>
-    async Task<string?> MigrateAsync(IProgress<double> progress, Action<string> reportWait, CancellationToken stop)
+    /// <summary>Returns when the tunnel has closed. libvirt may then still wait for a disk that only the settling can release.</summary>
+    /// <returns>libvirt's call, whose result is why it has failed.</returns>
+    async Task<Task<string?>> MigrateAsync(IProgress<double> progress, Action<string> reportWait, CancellationToken stop)
     {
         using var destination = new TunnelClient(host.Members!, order.Destination.Url!, order.Caller);
         TunnelReply arrival;
@@ -73,14 +77,15 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
         }
         catch (Refusal refused)
         {
-            return refused.Message;
+            return Task.FromResult<string?>(refused.Message);
         }
-        await using var tunnel = new SourceTunnel(destination, note.Migration.Id, settling.BeforeCutAsync);
+        await using var tunnel = new SourceTunnel(destination, note.Migration.Id, settling);
         var connection = $"qemu+unix:///system?socket={tunnel.Listen(MigrationStreams.Libvirt)}";
         var memory = order.Request.Transport == "tcp" ? PlainAddress(arrival) : $"unix://{tunnel.Listen(MigrationStreams.Memory)}";
         var migrating = libvirt.RunAsync(connection, memory, movesDefinition: note.WasDefined, IsShared);
-        await FollowAsync(migrating, tunnel, progress, reportWait, stop);
-        return await migrating is { } failure ? tunnel.Failure ?? failure : null;
+        await FollowAsync(Task.WhenAny(migrating, tunnel.Ended), tunnel, progress, reportWait, stop);
+        tunnelFailure = tunnel.Failure;
+        return migrating;
     }
 
     /// <summary>Without a setting, libvirt would offer the destination's host name, which may not resolve.</summary>
@@ -97,7 +102,7 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
             var now = await libvirt.MeasureAsync();
             convergence.Take(now, host.Live.Clock.GetElapsedTime(began));
             hasBegunCopy |= now is { TotalBytes: > 0 };
-            if (convergence.IsSlow)
+            if (convergence.IsSlow && now is { IsPaused: false })
             {
                 reportWait(Convergence.Slow);
             }

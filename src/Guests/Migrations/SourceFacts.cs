@@ -28,20 +28,24 @@ sealed record SourceFacts(MigrationNote Note, CopyState State, IReadOnlyList<Dis
         }
         if (State == CopyState.Halted && Note is { HasDisks: true, Migration.Runs: true })
         {
-            // On a LUN, the destination gets no disk of a guest that runs here.
-            return Note.HasFiles ? SourceStep.AskDestination : SourceStep.Resume;
+            return SourceStep.AskDestination;
         }
         return HasSilence || Uses.Any(use => use.Leaves) ? SourceStep.Wait : SourceStep.Keep;
     }
 
-    /// <summary>For a guest with files. Its QEMU on the destination takes their locks and writes, without asking any node.</summary>
+    /// <summary>A destination that has the guest is about to claim its disks.</summary>
     /// <param name="outcome">Null if the destination's node does not answer.</param>
     /// <param name="isGone">Its host does not answer either.</param>
-    public static SourceStep DecideBy(TunnelOutcome? outcome, bool isGone) => outcome switch
+    /// <param name="isLate">It has had the time for its claim.</param>
+    /// <param name="hasWritten">It may have changed a file of the guest.</param>
+    public static SourceStep DecideBy(TunnelOutcome? outcome, bool isGone, bool isLate, bool hasWritten)
     {
-        null => isGone ? SourceStep.Kill : SourceStep.Wait,
-        { HasCopy: true } => SourceStep.Wait,
-        { MayHaveRun: true } => SourceStep.Kill,
-        _ => SourceStep.Resume,
-    };
+        var mayHaveCopy = outcome?.HasCopy ?? !isGone;
+        if (hasWritten)
+        {
+            return mayHaveCopy ? SourceStep.Wait : SourceStep.Kill;
+        }
+        // G4 or the lock of a file lets only one of the two continue.
+        return outcome is { HasCopy: true } && !isLate ? SourceStep.Wait : SourceStep.Resume;
+    }
 }

@@ -5,24 +5,45 @@ sealed class SourceSettling(MigrationHost host, MigrationNote note)
 {
     const string Stale = "the destination may have written to its disks";
 
+    static readonly TimeSpan ClaimTime = TimeSpan.FromSeconds(20);
+
     readonly TunnelRequest migration = note.Migration;
     readonly IMigratingGuest libvirt = host.Libvirt(note.Migration.Guest);
+    long? haltedAt;
+
+    /// <summary>Nothing has served the guest's disks over NBD for a while.</summary>
+    public bool HasNodeRestarted { get; init; }
 
     /// <summary>The guest runs on the destination.</summary>
     public bool HasLeft { get; private set; }
 
     public bool WasKilled => note.WasKilled;
 
-    /// <summary>
-    /// libvirt resumes a guest when it loses its connection. Files are protected by the locks of the destination's QEMU, but only while
-    /// that host is alive.
-    /// </summary>
+    /// <summary>libvirt's first message after the source's last write asks the destination to run the guest.</summary>
+    public async Task BeforeSendAsync()
+    {
+        if (note.Files is [] || !migration.Runs)
+        {
+            return;
+        }
+        var copy = await libvirt.MeasureAsync();
+        if (copy is { IsPaused: false } && note.FileTimes is not null)
+        {
+            note = (note with { FileTimes = null }).Write(host.Folder.Root);
+        }
+        else if (copy is null or { MayBeComplete: true } && note.FileTimes is null && host.HasQemu(migration))
+        {
+            note = (note with { FileTimes = await FileTimes.ReadAsync(note.Files) }).Write(host.Folder.Root);
+        }
+    }
+
+    /// <summary>libvirt resumes a guest when it loses its connection, and a destination that has failed holds no lock.</summary>
     public async Task BeforeCutAsync()
     {
-        if (note.HasFiles && migration.Runs && host.HasQemu(migration) && await libvirt.MeasureAsync() is { MayBeComplete: true }
-            && await host.IsGoneAsync(await host.UrlOfPeerAsync(note)))
+        if (note.FileTimes is not null && host.HasQemu(migration) && await libvirt.MeasureAsync() is { IsPaused: true }
+            && await AskAboutHaltedAsync() == SourceStep.Kill)
         {
-            Kill();
+            Kill(Stale);
         }
     }
 
@@ -42,10 +63,11 @@ sealed class SourceSettling(MigrationHost host, MigrationNote note)
         var state = await libvirt.LookAsync();
         var (uses, hasSilence) = await host.UsesAsync(migration.Guest);
         var step = new SourceFacts(note, state, uses, hasSilence).Decide();
-        if (step == SourceStep.AskDestination)
+        step = step == SourceStep.AskDestination ? await AskAboutHaltedAsync() : step;
+        if (step is SourceStep.Resume or SourceStep.Keep && HasNodeRestarted && await libvirt.HasDroppedDiskAsync())
         {
-            var (outcome, isGone) = await AskAsync();
-            step = SourceFacts.DecideBy(outcome, isGone);
+            Kill("its QEMU has dropped a disk while this node was down");
+            return false;
         }
         switch (step)
         {
@@ -53,13 +75,31 @@ sealed class SourceSettling(MigrationHost host, MigrationNote note)
                 await libvirt.TryAbortAsync();
                 break;
             case SourceStep.Resume:
+                AdmitToFiles();
                 await libvirt.TryResumeAsync();
                 break;
             case SourceStep.Kill:
-                Kill();
+                Kill(Stale);
                 break;
         }
         return step == SourceStep.Keep;
+    }
+
+    async Task<SourceStep> AskAboutHaltedAsync()
+    {
+        haltedAt ??= host.Live.Clock.GetTimestamp();
+        var (outcome, isGone) = await AskAsync();
+        var hasWritten = note.FileTimes is { } before && FileTimes.MayDiffer(before, await FileTimes.ReadAsync(note.Files));
+        return SourceFacts.DecideBy(outcome, isGone, isLate: host.Live.Clock.GetElapsedTime(haltedAt.Value) > ClaimTime, hasWritten);
+    }
+
+    /// <summary>On a file system that it does not know as shared, the destination's libvirt has given the files back to root.</summary>
+    void AdmitToFiles()
+    {
+        foreach (var path in note.Files)
+        {
+            host.Live.QemuAccess.AdmitToFile(path);
+        }
     }
 
     /// <summary>The guest has migrated, was stopped, or was destroyed here.</summary>
@@ -100,9 +140,9 @@ sealed class SourceSettling(MigrationHost host, MigrationNote note)
         return (await Refusal.OrNullAsync(() => destination.ConcludeAsync(migration.Id)), false);
     }
 
-    void Kill()
+    void Kill(string why)
     {
         note = (note with { WasKilled = true }).Write(host.Folder.Root);
-        host.Kill(migration, Stale);
+        host.Kill(migration, why);
     }
 }

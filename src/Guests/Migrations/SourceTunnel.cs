@@ -3,14 +3,17 @@ using System.Net.Sockets;
 namespace OvirtSpm.Guests.Migrations;
 
 /// <summary>G12: the source's end of a tunnel. libvirt itself connects to both sockets, so only root needs to reach them.</summary>
-/// <param name="beforeCut">Runs before libvirt learns that its connection has ended.</param>
-sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCut) : IAsyncDisposable
+/// <param name="settling">Acts before libvirt's messages leave, and before libvirt learns that its connection has ended.</param>
+sealed class SourceTunnel(TunnelClient destination, Guid id, SourceSettling settling) : IAsyncDisposable
 {
     readonly CancellationTokenSource closed = new();
-    readonly List<Task> streams = [];
+    readonly Dictionary<string, Task> streams = [];
 
     /// <summary>Why a stream has failed at the destination. libvirt would only report a closed socket.</summary>
     public string? Failure { get; private set; }
+
+    /// <summary>Completes once libvirt's connection has ended.</summary>
+    public Task Ended => streams[MigrationStreams.Libvirt];
 
     /// <returns>The path of a socket that accepts one connection.</returns>
     public string Listen(string stream)
@@ -20,7 +23,7 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCu
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(path));
         listener.Listen(1);
-        streams.Add(CarryAsync(listener, stream));
+        streams.Add(stream, CarryAsync(listener, stream));
         return path;
     }
 
@@ -29,7 +32,7 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCu
     public async ValueTask DisposeAsync()
     {
         await CutAsync();
-        await Task.WhenAll(streams);
+        await Task.WhenAll(streams.Values);
         closed.Dispose();
     }
 
@@ -51,10 +54,11 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCu
 
     async Task CarryAsync(NetworkStream local, string stream)
     {
+        var isLibvirt = stream == MigrationStreams.Libvirt;
         try
         {
             await using var remote = await destination.OpenAsync(id, stream, closed.Token);
-            if (await MigrationStreams.JoinAsync(local, remote, closed.Token) && stream == MigrationStreams.Libvirt
+            if (await MigrationStreams.JoinAsync(local, remote, isLibvirt ? settling.BeforeSendAsync : null, closed.Token) && isLibvirt
                 && !closed.IsCancellationRequested)
             {
                 Failure ??= "the connection to its node or its libvirt has broken";
@@ -64,6 +68,6 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, Func<Task> beforeCu
         {
             Failure ??= failed.GetBaseException().Message;
         }
-        await (stream == MigrationStreams.Libvirt ? beforeCut() : Task.CompletedTask);
+        await (isLibvirt ? settling.BeforeCutAsync() : Task.CompletedTask);
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using OvirtSpm.Monitor.Guests;
 using OvirtSpm.Monitor.Qmp;
 using static OvirtSpm.Linux.Libvirt.LibvirtCalls;
@@ -52,6 +53,18 @@ sealed class LibvirtMigration(Guid guest, TimeProvider clock) : IMigratingGuest
             measured = new(total, remaining, pass, IsPaused: domain.State().State != StateRunning);
         });
         return measured;
+    }
+
+    public async Task<bool> HasDroppedDiskAsync()
+    {
+        var hasDropped = false;
+        await CallAsync(domain =>
+        {
+            using var reply = JsonDocument.Parse(domain.MonitorCommand("""{"execute":"query-block"}"""));
+            hasDropped = reply.RootElement.GetProperty("return").EnumerateArray()
+                .Any(drive => !drive.GetProperty("removable").GetBoolean() && !drive.TryGetProperty("inserted", out _));
+        }).WaitAsync(QueryLimit, clock);
+        return hasDropped;
     }
 
     public Task TryAbortAsync() => TryAsync(domain => domain.AbortJob());

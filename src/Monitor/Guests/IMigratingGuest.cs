@@ -38,6 +38,9 @@ public interface IMigratingGuest
     /// <returns>Null if libvirt does not answer.</returns>
     Task<CopyProgress?> MeasureAsync();
 
+    /// <summary>QEMU drops a disk for good if it cannot reopen it after a failed migration. The call taints the domain.</summary>
+    Task<bool> HasDroppedDiskAsync();
+
     Task TryAbortAsync();
 
     Task TryResumeAsync();

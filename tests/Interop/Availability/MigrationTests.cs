@@ -107,11 +107,13 @@ public sealed class MigrationTests(ITestOutputHelper output)
         await Task.WhenAll(rack.A.ReadyAsync(), rack.B.ReadyAsync());
         Assert.Same(host, await AwaitOneCopyAsync(rack, held));
         await host.UntilAsync($"spm guest list --all | grep -E '^vm +running +{host.Name}'; spm guest set vm --restart on");
+        // This renews the guest's attempts.
+        await host.DoAsync("spm guest start vm");
         var hasRestarted = await CountStartsAsync(rack) > starts;
         // Only the loss of a host, or of the libvirt that had yet to accept the guest, may cost the guest its memory.
         Assert.True(!hasRestarted || victim == "host" || phase == Written && !isSource, "the guest was restarted");
         Assert.True(hasRestarted || phase != Written || host == to, "the source has continued with stale memory");
-        Assert.True(!hasRestarted || isSource || phase is Switchover or Written, "the source has lost a guest that it still had");
+        Assert.True(!hasRestarted || isSource || phase == Written, "the source has lost a guest that it still had");
         return host;
     }
 

@@ -122,9 +122,11 @@ start_alone() {
 }
 
 confine() {
+    local profiles
+    profiles=$SPM_UML/apparmor-$(cut -d. -f1 /etc/debian_version)
     sed -i 's/security_driver = "none"/security_driver = "apparmor"/' prepare
-    on "$1" "cp -a '$SPM_UML'/apparmor/etc/apparmor{,.d} /etc; cp '$SPM_UML/apparmor/sbin/apparmor_parser' /usr/sbin
-        cp -a '$SPM_UML/apparmor/usr/share/apparmor-features' /usr/share"
+    on "$1" "cp -a '$profiles'/etc/apparmor{,.d} /etc; cp '$(find "$profiles" -name apparmor_parser)' /usr/sbin
+        cp -a '$profiles/usr/share/apparmor-features' /usr/share"
     on "$1" 'mountpoint -q /sys/kernel/security || mount -t securityfs none /sys/kernel/security
         cd /etc/apparmor.d; mkdir -p local/abstractions
         touch local/{abstractions/libvirt-qemu,usr.lib.libvirt.virt-aa-helper,usr.sbin.libvirtd}
