@@ -141,6 +141,9 @@ public sealed record DiskTaskDetails(
     /// <summary>For a migration: the host that runs the guest now.</summary>
     public string? Host { get; init; }
 
+    /// <summary>For the evacuation of a host, or the return of its guests.</summary>
+    public EvacuationReply? Evacuation { get; init; }
+
     /// <summary>For the snapshot of a running guest: how it was paused and frozen.</summary>
     public GuestProgress? Instant { get; init; }
 }

@@ -21,7 +21,8 @@ sealed class GuestActions(PoolState pool)
         var unknown = state == GuestStates.Unknown ? "It is not known whether it runs." : null;
         var held = WhyHeld(tops);
         var task = tasks.Find(one => one.Volume == guest.Name || one.Guest?.Name == guest.Name || tops.Exists(top => IsOn(one, top)));
-        var busy = noSpm ?? held ?? (task is null ? null : $"A task is running on it: {TaskList.KindOf(task)}.");
+        var running = task is null ? null : $"A task is running on it: {TaskList.KindOf(task)}.";
+        var busy = noSpm ?? held ?? running;
         List<ActionReply> actions = [];
         if (unregistered is null && (!isActive || state is GuestStates.Paused or GuestStates.Stopping))
         {
@@ -37,7 +38,8 @@ sealed class GuestActions(PoolState pool)
             new("snapshot", busy ?? unknown ?? blocked ?? (guest.Disks is [] ? "It has no disk in this domain." : null)),
             new("clone", unregistered ?? busy ?? blocked ?? active),
             new("mark", unregistered ?? blocked),
-            new("migrate", unregistered ?? unknown ?? (isActive ? null : "It is not running.")),
+            new("migrate", unknown ?? (isActive ? null : "It is not running.") ?? held ?? running
+                ?? HostVerdict.WhyOld(pool.Find(guest.Host)) ?? HostVerdict.WhyNoReceiver(pool, guest.Host)),
             new("delete", unregistered ?? busy ?? active),
             new("revert", unregistered ?? busy ?? active),
             new("delete-snapshot", unregistered ?? busy ?? blocked),

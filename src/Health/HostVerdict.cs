@@ -1,3 +1,5 @@
+using OvirtSpm.Coordination.Hosts;
+using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.Health;
@@ -44,24 +46,46 @@ static class HostVerdict
 
     static List<ActionReply> ActionsOf(PoolState pool, HostReply host, string state)
     {
+        // The registered guests of a failed host are started elsewhere.
+        ActionReply[] restart = pool.Records.Any(guest => guest.Host == host.Name && guest.Wanted == DefinitionReply.Running)
+            ? [new("evacuate", WhyNoReceiver(pool, host.Name))] : [];
         if (state == "dead")
         {
             // In a directory, the file server releases a dead host's disks.
             var blocksDisks = pool.Own.Status.Kind != "file" && pool.Disks?.ActiveOn(host.HostId) is not [];
-            return [new(blocksDisks ? "confirm-dead" : "forget", WhyNoSpm(pool))];
+            return [new(blocksDisks ? "confirm-dead" : "forget", WhyNoSpm(pool)), .. restart];
         }
         if (state is "lost" or "fenced" or "stopped")
         {
-            return [];
+            return state == "fenced" ? [.. restart] : [];
         }
-        ActionReply maintenance = new("maintenance", state == "unreachable" ? $"{host.Name} does not answer." : null);
+        var silent = state == "unreachable" ? $"{host.Name} does not answer." : null;
+        List<ActionReply> maintenance = [new("maintenance", silent)];
+        if (restart is not [] || pool.AnswerOf(host)?.Report?.Guests is [_, ..])
+        {
+            maintenance.Add(new("evacuate", silent ?? WhyOld(host) ?? WhyNoReceiver(pool, host.Name)));
+        }
+        if (pool.Records.Any(guest => (guest.Home ?? guest.Host) == host.Name && IsAway(guest, host)))
+        {
+            maintenance.Add(new("bring-back", silent ?? WhyOld(host)));
+        }
         if (host.Role != "spm")
         {
-            return [new("make-spm", WhyNoSpm(pool) ?? WhyUnready(pool, host)), maintenance];
+            return [new("make-spm", WhyNoSpm(pool) ?? WhyUnready(pool, host)), .. maintenance];
         }
         var isAlone = pool.Members.All(other => other.HostId == host.HostId || WhyUnready(pool, other) is not null);
-        return [new("hand-over", WhyNoSpm(pool) ?? (isAlone ? "No other host is ready to take over." : null)), maintenance];
+        return [new("hand-over", WhyNoSpm(pool) ?? (isAlone ? "No other host is ready to take over." : null)), .. maintenance];
     }
+
+    /// <returns>Null if some other host might receive a guest. The migration checks the rest.</returns>
+    public static string? WhyNoReceiver(PoolState pool, string? source) =>
+        pool.Members.Any(other => other.Name != source && WhyUnready(pool, other) is null) ? null : "No other host is in service.";
+
+    public static string? WhyOld(HostReply? host) =>
+        Builds.PoolVersionOf(host?.Build) == Superblock.SecondVersion ? $"Upgrade {host!.Name} first, which needs no migration." : null;
+
+    static bool IsAway(DefinitionReply guest, HostReply home) =>
+        guest.AwaitsReturn == true || guest.Host != home.Name && guest.State == DefinitionReply.Running;
 
     static string? WhyUnready(PoolState pool, HostReply host)
     {

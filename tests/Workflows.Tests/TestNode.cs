@@ -108,6 +108,11 @@ sealed class TestNode : INodeService
 
     public IGuestCommands? GuestControl { get; set; }
 
+    public IRunningGuests? RunningGuests { get; set; }
+
+    /// <summary>The version in the node's host record.</summary>
+    public string? Build { get; set; }
+
     public IBackupAges? Backups { get; set; }
 
     public IPoolHistory History => NoHistory.Instance;
@@ -215,7 +220,7 @@ sealed class TestNode : INodeService
         new SpaceReply(10, 5, 3, null, null, 1, 85) { State = "active" }, Kind: Kind);
 
     public HostReply AsHost() =>
-        new(HostId, $"host{HostId}", "live", 1, Url, leader is null ? "spm" : "hsm", 0, "none", null, 0, Maintenance: false, "node");
+        new(HostId, $"host{HostId}", "live", 1, Url, leader is null ? "spm" : "hsm", 0, "none", Build, 0, Maintenance: false, "node");
 
     public Task<IReadOnlyList<HostReply>> HostsAsync() => Task.FromResult<IReadOnlyList<HostReply>>([AsHost(), .. OtherHosts]);
 

@@ -97,7 +97,7 @@ sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
             }
             catch (Refusal gone) when (gone.Reason == AttachRequest.HostDead && owner != TaskOwner.Spm)
             {
-                var advice = Reply.Kind.StartsWith("guest-", StringComparison.Ordinal)
+                var advice = Reply.Kind.Split('-')[0] is "guest" or "host"
                     ? "Repeat the command to complete it. 'spm guest list' shows the guest's state"
                     : "The pool completes the operation or rolls it back once that host's disks are released. 'spm disk list' shows "
                         + "the outcome";

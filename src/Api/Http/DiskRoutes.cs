@@ -39,6 +39,10 @@ static class DiskRoutes
             new DeleteDiskRequest(wipe ?? false, discard ?? false) { Disk = disk, Request = request }),
         new(Post, "/drains/domain", Role.Admin, "domain drain to '{to}'", (DrainDomainRequest request) => request),
         new(Post, "/drains/device", Role.Admin, "domain drain-device '{device}'", (DrainLunRequest request) => request),
+        OfHost(new(Post, "/hosts/{host}/evacuation", Role.Admin, "host evacuate '{host}'",
+            (string host, EvacuateHostRequest? request) => (request ?? new()) with { Disk = host })),
+        OfHost(new(Post, "/hosts/{host}/return", Role.Admin, "host maintenance '{host}' off --bring-back",
+            (string host, ReturnGuestsRequest? request) => (request ?? new()) with { Disk = host })),
         OfGuest(new(Post, $"{Guest}/clones", Role.Admin, "guest clone '{guest}' to '{name}'",
             (string guest, CloneGuestRequest request) => request with { Disk = guest })),
         OfGuest(new(Post, $"{Guest}/deletion", Role.Admin, "guest delete '{guest}'",
@@ -86,7 +90,8 @@ static class DiskRoutes
                 };
                 var task = await Disks().RunAsync(Who(http), asked, waits: !TaskRoutes.IsAsync(http) || asked is HoldGuestRequest);
                 // The steps on a guest's record are not events of their own. The node that runs the task records it.
-                if (asked is GuestRequest && (TaskId.Parse(task.Task).Host ?? node.Status().HostId) == node.Status().HostId)
+                if (asked is GuestRequest or HostGuestsRequest
+                    && (TaskId.Parse(task.Task).Host ?? node.Status().HostId) == node.Status().HostId)
                 {
                     await ApiServer.Audited(node, http, Task.FromResult(task));
                 }
@@ -98,6 +103,8 @@ static class DiskRoutes
     public static (HttpMethod Method, string Path, DiskRequest? Body) CallOf(DiskRequest request) =>
         changes.First(route => route.Request == request.GetType() && (request is not ProtectDiskRequest(false) || route.Method == Delete))
             .CallOf(request);
+
+    static PoolRoute OfHost(PoolRoute route) => route.Sending<HostGuestsRequest>(request => new { Host = request.Disk });
 
     static PoolRoute OfGuest(PoolRoute route) => route.Sending<GuestRequest>(request => new { Guest = request.Disk });
 }

@@ -59,7 +59,7 @@ sealed class GuestShutdown(
         {
             RefuseOtherManager(guest);
         }
-        guest = await store.ChangeAsync(guest, now => now.Valid with { IsStopWanted = true, AwaitsReturn = request.UntilReturn, Down = null });
+        guest = await store.ChangeAsync(guest, now => WithStop(now.Valid, request));
         store.TellSpm(guest);
         var began = host.Clock.GetTimestamp();
         (string? Host, long At) pressed = default;
@@ -94,6 +94,13 @@ sealed class GuestShutdown(
             }
         }
         return Stopped(guest);
+    }
+
+    /// <summary>Cutting the power of a guest that ignores an evacuation's shutdown only completes that.</summary>
+    static GuestRecord WithStop(GuestRecord record, StopGuestRequest request)
+    {
+        var completes = request.Force && record is { IsRunning: true, IsStopWanted: true, AwaitsReturn: true };
+        return record with { IsStopWanted = true, AwaitsReturn = completes ? true : request.UntilReturn, Down = null };
     }
 
     /// <summary>On the guest's host. The record decides, so that a late request does not stop a later run.</summary>

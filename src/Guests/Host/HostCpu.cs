@@ -9,7 +9,7 @@ static class HostCpu
     /// <summary>The fields of x86, Arm and POWER.</summary>
     static readonly string[] ModelFields = ["vendor_id", "cpu family", "model", "model name", "CPU implementer", "CPU part", "cpu"];
 
-    /// <summary>These flags describe the kernel's own mitigations and timers. They change with its updates, and no guest sees them.</summary>
+    /// <summary>The kernel's own flags, which change with its updates, and which no guest sees.</summary>
     static readonly string[] KernelFlags =
         ["pti", "ibrs_enhanced", "ibpb_exit_to_user", "invpcid_single", "cpuid_fault", "tsc_known_freq", "split_lock_detect", "user_shstk"];
 

@@ -80,7 +80,7 @@ sealed class GuestMigrations(MigrationHost host) : IMigrationSource
     {
         if (uses.Find(use => use.Task is not null) is { Task: var task })
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' is busy with a task. Try again after 'spm task wait {task}'.")
+            throw Refusal.Conflict($"guest '{guest.Name}' is busy with a task. Try again after 'spm task wait {Shell.Word(task)}'.")
                 .Because(GuestRequest.Busy);
         }
         if (MigrationNote.FindOpen(host.Folder.Root, guest.Uuid) is not null)

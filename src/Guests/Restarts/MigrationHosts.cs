@@ -23,8 +23,8 @@ static class MigrationHosts
     {
         if (IsOld(host))
         {
-            throw Refusal.Unsupported(
-                $"the node of '{host.Name}' runs {Builds.NameOf(host.Build)}, which cannot take part in a migration. {UpgradeAdvice(host)}.");
+            throw Refusal.Unsupported($"the node of '{host.Name}' runs {Builds.NameOf(host.Build)}, which cannot take part in a "
+                + $"migration. {UpgradeAdvice(host)}.");
         }
     }
 

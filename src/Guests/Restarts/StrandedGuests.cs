@@ -61,6 +61,9 @@ sealed class StrandedGuests(AttachmentService disks, DefinitionStore store, Runn
         return allowed is not [] && allowed.TrueForAll(answer => guest.LackIn(answer.Fit!) is { } need && !guest.WritesTo(need));
     }
 
+    /// <summary>The form of the path must do, because resolving it would read the volumes of each domain.</summary>
+    static bool IsInPool(DomainDisk disk) => disk.Layers is [var top, ..] && DiskPaths.EndsWithUuid(top.Path);
+
     static WarningReply WarningOf(GuestDemand guest, string why, bool isFault) =>
         new(isFault ? WarningReply.Care : WarningReply.Note, $"guest '{guest.Name}' could not migrate, because {why}")
         {
@@ -78,7 +81,7 @@ sealed class StrandedGuests(AttachmentService disks, DefinitionStore store, Runn
             var record = records[domain.Uuid].FirstOrDefault();
             if (record is not null || PortableXml.RevisionOf(domain) is null && attached.Contains(LibvirtAddress.Of(domain.Uuid)))
             {
-                var demand = await GuestDemand.OfAsync(domain, disk => disk.Layers is [var top, ..] && DiskPaths.EndsWithUuid(top.Path), fit);
+                var demand = await GuestDemand.OfAsync(domain, IsInPool, fit);
                 guests.Add(demand with { Hosts = record is null ? null : AllowedHosts.Of(record.Valid, record.Definition) });
             }
         }

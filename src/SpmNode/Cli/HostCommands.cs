@@ -54,18 +54,21 @@ static class HostCommands
         var state = new Argument<string>("on|off");
         state.AcceptOnlyFromAmong("on", "off");
         var bringBack = new Option<bool>("--bring-back") { Description = "with off: migrate the host's evacuated guests back to it" };
-        var transport = EvacuateVerb.Transport();
+        var moves = new EvacuateVerb();
         var command = new Command("maintenance", "Set maintenance mode: the host hands over the SPM role if it has it, and never becomes "
-            + "SPM. Persists across restarts.") { host, state, bringBack, transport, url, json };
-        command.SetAction((parsed, stop) => (IsOn: parsed.GetValue(state) == "on", BringsBack: parsed.GetValue(bringBack)) switch
+            + "SPM. Persists across restarts.") { host, state, bringBack, url, json };
+        command.SetAction(async (parsed, stop) =>
         {
-            (IsOn: true, BringsBack: true) => throw Refusal.Invalid("--bring-back goes with 'off'."),
-            (_, BringsBack: true) => EvacuateVerb.BringBackAsync(
-                CommandContext.Create(parsed.GetValue(json), stop), EvacuateVerb.NodesOf(parsed, url), parsed.GetValue(host)!,
-                parsed.GetValue(transport)!, parsed.GetValue(json)),
-            var (isOn, _) => SetPreferenceAsync(parsed, new HostWishesRequest(null, isOn)),
+            var isOn = parsed.GetValue(state) == "on";
+            if (!parsed.GetValue(bringBack))
+            {
+                await SetPreferenceAsync(parsed, new HostWishesRequest(null, isOn));
+                return 0;
+            }
+            return isOn ? throw Refusal.Invalid("--bring-back goes with 'off'.")
+                : await moves.RunAsync(parsed, new ReturnGuestsRequest { Disk = parsed.GetValue(host)! }, url, parsed.GetValue(json), stop);
         });
-        return command.In(parsed => parsed.GetValue(bringBack) ? DomainScope.Deferred : DomainScope.EachShared);
+        return moves.AddTo(command).In(parsed => parsed.GetValue(bringBack) ? DomainScope.Deferred : DomainScope.EachShared);
     }
 
     static Command Fence()

@@ -72,6 +72,12 @@ static class CommandContext
     public static string Describe(DrainedDisk disk) =>
         $"{disk.Alias ?? disk.Volume}: {(disk.Error is null ? $"moved to {disk.To}" : $"not moved: {disk.Error}")}";
 
+    static string Describe(EvacuatedGuest guest, bool namesHost)
+    {
+        var place = namesHost && guest.Host is not null ? $", now on '{guest.Host}'" : "";
+        return $"{guest.Guest}: {(guest.Error is { } why ? $"not moved: {why}" : guest.Result + place)}";
+    }
+
     /// <exception cref="Refusal">The user has said no, and need not read the cause twice.</exception>
     static bool ConfirmDiscard(Refusal saved)
     {
@@ -83,18 +89,22 @@ static class CommandContext
         return Output.Confirm() ? true : throw Refusal.Conflict("nothing was changed.");
     }
 
-    /// <summary>Prints notes and drained disks as they come.</summary>
+    /// <summary>Prints notes, drained disks and evacuated guests as they come.</summary>
     static DiskProgress Print(IProgress<double>? bar, bool asJson) => new(bar, (before, now) =>
     {
         foreach (var note in now.Notes.Skip(before.Notes.Count))
         {
             Note(note);
         }
-        if (asJson || now.Moves is null)
+        if (asJson)
         {
             return;
         }
-        foreach (var disk in now.Moves.Skip(before.Moves?.Count ?? 0))
+        foreach (var guest in (now.Evacuation?.Guests ?? []).Skip(before.Evacuation?.Guests.Count ?? 0))
+        {
+            Console.Out.WriteLine(PlainText.Line(Describe(guest, namesHost: now.Evacuation!.To is null)));
+        }
+        foreach (var disk in (now.Moves ?? []).Skip(before.Moves?.Count ?? 0))
         {
             Console.Out.WriteLine(PlainText.Line(Describe(disk)));
         }

@@ -1,12 +1,26 @@
 using System.CommandLine;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.Workflows.Hosts;
+using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
-/// <summary><c>spm host evacuate</c>, and the other commands that have libvirt migrate guests.</summary>
-static class EvacuateVerb
+/// <summary><c>spm host evacuate</c>, and the return of the guests. A node runs both as tasks.</summary>
+sealed class EvacuateVerb
 {
+    readonly MigrateVerb migration = new();
+
+    readonly Option<bool> restartOthers = new("--restart-others")
+    {
+        Description = "shut down the registered guests that cannot migrate, and start them again",
+    };
+
+    public Command AddTo(Command command)
+    {
+        command.Add(restartOthers);
+        return migration.AddTo(command);
+    }
+
     public static Command Create()
     {
         var host = new Argument<string>("HOST") { Description = "name or host id" };
@@ -14,64 +28,61 @@ static class EvacuateVerb
         {
             Description = "name or host id of the host that receives the guests; by default, they are spread by free memory",
         };
-        var transport = Transport();
-        var (url, json) = (CommonOptions.Url(), CommonOptions.Json());
+        var (verb, url, json) = (new EvacuateVerb(), CommonOptions.Url(), CommonOptions.Json());
         var command = new Command("evacuate", "Put a host into maintenance and migrate its guests, or restart the registered guests of a "
-            + "host that has failed.") { host, to, transport, url, json };
-        command.SetAction(async (parsed, stop) =>
+            + "host that has failed.") { host, to, url, json };
+        command.SetAction((parsed, stop) =>
         {
-            var (nodes, target) = (NodesOf(parsed, url), parsed.GetValue(to)?.Trim());
-            var asJson = parsed.GetValue(json);
-            var context = CommandContext.Create(asJson, stop);
-            var result = await new Evacuation(context, nodes, HostLibvirt.InstalledVirsh, parsed.GetValue(transport)!)
+            var request = new EvacuateHostRequest(parsed.GetValue(to)?.Trim()) { Disk = parsed.GetValue(host)! };
+            return verb.RunAsync(parsed, request, url, parsed.GetValue(json), stop);
+        });
+        return verb.AddTo(command).In(DomainScope.Deferred);
+    }
+
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync(ParseResult parsed, HostGuestsRequest request, Option<string> url, bool asJson, CancellationToken stop)
+    {
+        var each = migration.RequestOf(parsed, to: null);
+        request = request with
+        {
+            Disk = request.Disk.Trim(), RestartOthers = parsed.GetValue(restartOthers), Force = each.Force,
+            TimeoutSeconds = each.TimeoutSeconds, Transport = each.Transport,
+        };
+        // The node of any domain moves the guests of all.
+        await using var node = TokenClient.OfUser(
+            DomainRoute.Current is { IsProvisional: true, All: [var home, ..] } ? home.Url : CommonOptions.UrlOf(parsed, url));
+        await MigrationHosts.RequireUpgradedAsync(node);
+        // A text that is no host's name might address another route.
+        MigrationHosts.Find(await node.HostsAsync(), request.Disk);
+        DiskProgress? progress = null;
+        try
+        {
+            await CommandContext.RunAsync("migrating", asJson, stop, async context =>
             {
-                Report = asJson ? _ => { } : outcome => Print(outcome, namesHost: target is null),
-            }.RunAsync(parsed.GetValue(host)!.Trim(), target);
-            PrintTotal(asJson, result.Guests, result.Target);
-            var code = result.Failure is { } failure ? Failures.Report(failure.Message, $"{failure.Code}") : 0;
-            if (result.WayBack is { } wayBack)
+                progress = context.Progress;
+                // The request has no id, so that it needs no SPM: that may be the host which has failed.
+                return await new DiskRunner(context, node).FollowAsync(await node.BeginAsync(request));
+            });
+            PrintTotal(asJson, progress!.Details.Evacuation!);
+            return 0;
+        }
+        catch (Refusal failed) when (failed.Code == RefusalCode.Conflict && progress?.Details.Evacuation is { Guests: not [] } partial)
+        {
+            PrintTotal(asJson, partial);
+            return Failures.Report(failed.Message, $"{failed.Code}");
+        }
+        finally
+        {
+            if (progress?.Details.Evacuation?.WayBack is { } wayBack)
             {
                 CommandContext.Note(wayBack);
             }
-            return code;
-        });
-        return command.In(DomainScope.Deferred);
-    }
-
-    public static Option<string> Transport() => new Option<string>("--transport")
-    {
-        Description = "how virsh connects to other hosts; ssh by default", DefaultValueFactory = _ => "ssh",
-    }.AcceptOnlyFromAmong("ssh", "tls", "tcp");
-
-    /// <summary><c>spm host maintenance HOST off --bring-back</c>.</summary>
-    public static async Task BringBackAsync(WorkflowContext context, List<string> nodes, string host, string transport, bool asJson)
-    {
-        var (home, guests) = await new GuestMigrations(context, nodes, HostLibvirt.InstalledVirsh, transport)
-        {
-            Report = asJson ? _ => { } : outcome => Print(outcome, namesHost: false),
-        }.BringBackAsync(host.Trim());
-        PrintTotal(asJson, guests, home);
-        if (guests.FindAll(guest => guest.Error is not null) is [_, ..] left)
-        {
-            throw Refusal.Conflict($"'{home}' is in service, but these guests have not returned: "
-                + $"{string.Join(", ", left.Select(guest => guest.Guest))}. Fix the causes, and repeat the command.");
         }
     }
 
-    /// <returns>This host's node of each domain, unless the user has named one.</returns>
-    public static List<string> NodesOf(ParseResult parsed, Option<string> url) =>
-        DomainRoute.Current is { IsProvisional: true, All: var all } ? [.. all.Select(one => one.Url)] : [CommonOptions.UrlOf(parsed, url)];
-
-    static void PrintTotal(bool asJson, IReadOnlyList<EvacuatedGuest> guests, string? target)
+    static void PrintTotal(bool asJson, EvacuationReply result)
     {
-        var (moved, place) = (guests.Count(guest => guest.Error is null), target is null ? "" : $" to '{target}'");
-        Output.Print(asJson, guests, PlainText.Line($"{moved} of {guests.Count} guests moved{place}"));
-    }
-
-    static void Print(EvacuatedGuest outcome, bool namesHost)
-    {
-        var place = namesHost ? $", now on '{outcome.Host}'" : "";
-        var result = outcome.Error is { } why ? $"not moved: {why}" : outcome.Result + place;
-        Console.Out.WriteLine(PlainText.Line($"{outcome.Guest}: {result}"));
+        var (moved, place) = (result.Guests.Count(guest => guest.Host is not null), result.To is null ? "" : $" to '{result.To}'");
+        Output.Print(asJson, result.Guests, PlainText.Line($"{moved} of {result.Guests.Count} guests moved{place}"));
     }
 }

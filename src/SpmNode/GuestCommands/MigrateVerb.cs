@@ -1,5 +1,5 @@
 using System.CommandLine;
-using OvirtSpm.Workflows.Hosts;
+using OvirtSpm.Guests.Restarts;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
@@ -31,6 +31,8 @@ sealed class MigrateVerb
 
     public static async Task RunAsync(string url, string guest, MigrateGuestRequest request, bool asJson, CancellationToken stop)
     {
+        await using var node = TokenClient.OfUser(url);
+        await MigrationHosts.RequireUpgradedAsync(node);
         var done = await new WholeGuestCall(url, id: null, asJson, stop).SendAsync("migrating", request with { Disk = guest.Trim() });
         var hasMoved = done.Details?.Changed == true;
         var result = hasMoved ? EvacuatedGuest.Migrated : EvacuatedGuest.Stayed;

@@ -15,6 +15,8 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         MoveDiskRequest => "move",
         DrainDomainRequest => "drain",
         DrainLunRequest => DeviceDrain.Kind,
+        EvacuateHostRequest => "host-evacuate",
+        ReturnGuestsRequest => "host-return",
         CloneGuestRequest => "guest-clone",
         DeleteGuestRequest => "guest-delete",
         SnapshotGuestRequest => "guest-snapshot",

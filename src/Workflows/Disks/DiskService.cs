@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using OvirtSpm.Api.Http;
 using OvirtSpm.Api.Tasks;
 using OvirtSpm.Formats.Journal;
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Domains;
 
@@ -127,7 +128,8 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
     {
         try
         {
-            foreach (var disk in request is GuestRequest ? [] : ((request as SnapshotDiskRequest)?.With ?? []).Prepend(request.Disk))
+            var others = (request as SnapshotDiskRequest)?.With ?? [];
+            foreach (var disk in request is GuestRequest or HostGuestsRequest ? [] : others.Prepend(request.Disk))
             {
                 await ShortPrefixRule.CheckAsync(own, disk, onlyReads: request is CloneDiskRequest);
             }
@@ -159,6 +161,8 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
             CloneDiskRequest asked => (asked.Disk, $"{asked.Snapshot}@{asked.Name}"),
             MoveDiskRequest asked => (asked.Disk, asked.To),
             GuestRequest asked => (guest?.Guest.Name ?? asked.Disk, $"{RequestDigest.Of(asked with { Disk = "" })}"),
+            HostGuestsRequest asked => (MigrationHosts.Find(await node.HostsAsync(), asked.Disk).Name,
+                $"{RequestDigest.Of(asked with { Disk = "" })}"),
             DrainDomainRequest asked => (node.Status().Domain, string.Join(' ', (asked.To ?? []).Order())),
             DrainLunRequest asked => (asked.Device ?? throw Refusal.Invalid("specify the LUN as 'device'."), ""),
             _ => (request.Disk, ""),
@@ -203,6 +207,12 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         await using var own = context.Connect(self);
         try
         {
+            if (request is HostGuestsRequest many)
+            {
+                await guests.MoveAllAsync(ForGuests(context), many);
+                await new RepeatedRequests(own).FinishAsync(request, null);
+                return new object();
+            }
             var result = request is GuestRequest whole ? await guests.RunAsync(ForGuests(context), whole, id)
                 : (await new DiskRunner(context, own).RunAsync(request)).Result;
             await new RepeatedRequests(own).FinishAsync(request, result);

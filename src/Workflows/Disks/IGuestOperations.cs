@@ -18,4 +18,7 @@ interface IGuestOperations
 
     /// <returns>For a snapshot: the new top of the first disk.</returns>
     Task<VolumeReply?> RunAsync(WorkflowContext context, GuestRequest request, string task);
+
+    /// <summary>Evacuates a host, or returns its guests.</summary>
+    Task MoveAllAsync(WorkflowContext context, HostGuestsRequest request);
 }

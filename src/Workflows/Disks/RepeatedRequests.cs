@@ -20,7 +20,7 @@ sealed class RepeatedRequests(IStoragePool pool)
             DeleteDiskRequest => task with { Result = null, Deleted = new DeleteVolumeReply(volume, 0, 0) },
             _ when known.Result is not null => task,
             DeleteSnapshotRequest or CompactDiskRequest => task with { Result = await TopAsync(request.Disk) },
-            MoveDiskRequest or DrainDomainRequest or DrainLunRequest => task,
+            MoveDiskRequest or DrainDomainRequest or DrainLunRequest or HostGuestsRequest => task,
             _ => throw Refusal.NotFound($"this request has already run. Its result, volume {volume}, has since been deleted."),
         };
     }

@@ -16,6 +16,14 @@ static class ClusterManager
         return await ReadConfigurationAsync() is { } cib && GuestsIn(cib).Any() ? $"crm node standby {Shell.Word(host)}" : null;
     }
 
+    public static async Task RefuseAsync()
+    {
+        if (await StandbyCommandAsync("") is not null)
+        {
+            throw Refusal.Conflict("a cluster manager runs the guests, and would undo their moves. Move them with its own commands.");
+        }
+    }
+
     /// <returns>Null if Pacemaker is not running, or this user may not query it.</returns>
     public static async Task<XElement?> ReadConfigurationAsync()
     {

@@ -72,7 +72,9 @@ sealed class GuestMigration(WorkflowContext context, MigrateGuestRequest request
         {
             return Conclude(Own.Host, isChanged: false);
         }
-        var targets = await new MigrationTargets(context).ChooseAsync(running, registered, request);
+        await Hosts.ClusterManager.RefuseAsync();
+        var targets = await Own.Service.RunningGuests!.ChooseAsync(
+            running.Name, registered?.Hosts, request.To, request.Force, context.Note);
         for (var attempt = 0; ; attempt++)
         {
             context.Stop.ThrowIfCancellationRequested();

@@ -1,6 +1,8 @@
+using OvirtSpm.Guests.Restarts;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Live;
 using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Hosts;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
@@ -17,6 +19,10 @@ sealed class GuestOperations : IGuestOperations
             || await guest.FindOtherHostAsync() is not { } host)
         {
             return null;
+        }
+        if (request is MigrateGuestRequest && guest.IsRunning)
+        {
+            MigrationHosts.RequireUpgraded(host);
         }
         try
         {
@@ -96,6 +102,13 @@ sealed class GuestOperations : IGuestOperations
         {
             await guest.TryReleaseAsync(isSettled);
         }
+    }
+
+    public Task MoveAllAsync(WorkflowContext context, HostGuestsRequest request)
+    {
+        GuestMigration.Check(request.MigrationTo(null));
+        return request is EvacuateHostRequest evacuation ? new Evacuation(context, context.Own!.Url, evacuation).RunAsync()
+            : new GuestReturn(context, context.Own!.Url, (ReturnGuestsRequest)request).RunAsync();
     }
 
     static GuestClaim ClaimOf(WholeGuest guest, GuestRequest request, string task)

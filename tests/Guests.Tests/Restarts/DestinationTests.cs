@@ -134,6 +134,17 @@ public sealed class DestinationTests
     }
 
     [Fact]
+    public void A_guest_awaits_its_hosts_return_until_its_user_stops_it()
+    {
+        using var model = new RestartModel();
+        model.Home.Libvirt.IgnoresButton = true;
+        Assert.Throws<Refusal>(() => model.Await(model.Other, node => node.GuestControl!.StopAsync("vm", new() { UntilReturn = true })));
+
+        Assert.True(model.Stop(model.Other, force: true).AwaitsReturn);
+        Assert.Null(model.Stop(model.Other).AwaitsReturn);
+    }
+
+    [Fact]
     public void A_node_of_the_previous_release_is_no_destination()
     {
         using var model = Running(Cd);
@@ -168,7 +179,8 @@ public sealed class DestinationTests
     static DataPath.Disks.DomainDisk Drive(RestartModel model) => model.Home.Libvirt.Running!.Disks.Single(disk => disk.IsCdrom);
 
     List<string> Choose(RestartModel model, string? to = null, bool force = false, string[]? allowed = null, string guest = "vm") =>
-        model.Await(model.Home, node => node.RunningGuests!.ChooseAsync(guest, allowed, to, force, notes.Add)).ConvertAll(host => host.Name);
+        model.Await(model.Home, node => node.RunningGuests!.ChooseAsync(guest, allowed, to, force, notes.Add))
+            .ConvertAll(host => host.Name);
 
     string Refused(RestartModel model, string? to) => Assert.Throws<Refusal>(() => Choose(model, to)).Message;
 }

@@ -95,7 +95,7 @@ public sealed class RegisteredGuestTests
             """);
         await a.RefusedAsync("spm guest register stuck", "vdb", "spm guest import stuck");
         await a.DoAsync("virsh autostart one");
-        await a.RefusedAsync("spm host evacuate hosta --to hostb --transport tcp", "2 of 3 guests moved", "stuck: not moved");
+        await a.RefusedAsync("spm host evacuate hosta --to hostb", "2 of 3 guests moved", "stuck: not moved");
         await Task.WhenAll(one.RunsOnAsync(b), two.RunsOnAsync(b), stuck.RunsOnAsync(a));
         Assert.Equal("one", await b.DoAsync("virsh list --autostart --name"));
         await a.RefusedAsync("spm host evacuate hostb --to hosta", "in maintenance");

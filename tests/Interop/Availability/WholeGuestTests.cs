@@ -75,10 +75,10 @@ public sealed class WholeGuestTests(ITestOutputHelper output)
         Assert.Matches(@"(?s)host +hosta.*restart +on.*vda +web-vda", await b.DoAsync("spm guest info web"));
         Assert.Matches(@"hosta .* 1 +32 MiB", await b.DoAsync("spm host list"));
         await b.UntilAsync("! virsh dominfo web");
-        Assert.Contains("web: migrated, now on 'hostb'", await b.DoAsync("spm host evacuate hosta --transport tcp"));
+        Assert.Contains("web: migrated, now on 'hostb'", await b.DoAsync("spm host evacuate hosta"));
         await b.UntilAsync("spm guest info web | grep '^ *host  *hostb'");
         Assert.Contains("1 of 1 guests moved", await b.DoAsync("spm host maintenance hosta off --bring-back --transport tcp"));
-        Assert.Contains("migrated to 'hostb'", await a.DoAsync("spm guest migrate web --transport tcp"));
+        Assert.Contains("migrated to 'hostb'", await a.DoAsync("spm guest migrate web"));
         await a.RefusedAsync("spm guest delete web --disks --yes", "spm guest stop web");
 
         await a.DoAsync("spm guest stop web --force; spm guest delete web --disks --yes");

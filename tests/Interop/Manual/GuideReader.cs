@@ -121,8 +121,6 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
                 return "";
             case ["spm", "guest", "stop", _]:
                 return await DoAsync(host, $"{command} --force");
-            case ["spm", "host", "evacuate", ..] or ["spm", "guest", "migrate", ..] or [.., "--bring-back"]:
-                return await DoAsync(host, $"{command} --transport tcp");
             case ["spm", "doctor"]:
                 // It rightly complains about the missing services.
                 return await DoAsync(host, $"{command} || [ $? = 1 ]");

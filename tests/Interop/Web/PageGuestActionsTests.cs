@@ -57,8 +57,11 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
     {
         await user.IsDisabledAsync("guest vm@before", "Revert", "It is not off. Stop it first.");
         await user.ChooseAsync("guest vm", "Migrate");
-        await Expect(user.Page.Locator("#ask-code")).ToHaveTextAsync("spm guest migrate vm");
-        await user.Page.Keyboard.PressAsync("Escape");
+        await user.ConfirmAsync("vm is running on hostb.");
+        await user.ClickAsync("Evacuate: hostb");
+        await user.ConfirmAsync("Moved 1 guest from hostb.");
+        await user.ClickAsync("Bring back: hostb");
+        await user.ConfirmAsync("Returned 1 guest to hostb.");
         await user.ChooseAsync("guest vm", "Restart on");
         await user.ConfirmAsync("Restarts are on for vm.");
         await Expect(user.Row("vm").Locator(".tag")).ToHaveTextAsync("restart");

@@ -28,6 +28,8 @@ static class ApiExamples
         new MoveDiskRequest("nas"),
         new DrainDomainRequest(["nas"]),
         new DrainLunRequest("/dev/mapper/3600a0b80002f4d2f"),
+        new EvacuateHostRequest(),
+        new ReturnGuestsRequest(),
         new RefreshVolumeRequest(20L << 30),
         new ExtendVolumeRequest(8L << 30, null, null, null),
         new VolumeChange.Resize(40L << 30),

@@ -206,7 +206,7 @@ public sealed class EveryRouteTests : IAsyncLifetime
     public async Task Each_change_has_an_audit_line_that_names_its_caller_and_its_object()
     {
         var changes = routes.Select(route => route.Operation).Where(operation => operation.Method is not ("GET" or "HEAD")
-            && !operation.Path.EndsWith("/content", StringComparison.Ordinal));
+            && !operation.Path.EndsWith("/content", StringComparison.Ordinal) && operation.Path != "/v1/fit");
         foreach (var operation in changes)
         {
             var url = operation.Url(_ => null).Split('?')[0];

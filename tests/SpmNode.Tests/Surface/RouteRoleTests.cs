@@ -59,6 +59,8 @@ public sealed class RouteRoleTests
         Admin POST /v1/disks/{disk}/move
         Admin POST /v1/drains/domain
         Admin POST /v1/drains/device
+        Admin POST /v1/hosts/{host}/evacuation
+        Admin POST /v1/hosts/{host}/return
         Mover POST /v1/departures
         Mover GET /v1/transfers/{transfer}
         Mover GET /v1/transfers/{transfer}/volumes/{volume}/content

@@ -1,222 +1,197 @@
-using System.Security.Cryptography;
-using System.Text;
 using OvirtSpm.Workflows.Hosts;
+using Vm = OvirtSpm.Workflows.Tests.Hosts.EvacuatedPool.Vm;
 
 namespace OvirtSpm.Workflows.Tests.Hosts;
 
 public sealed class EvacuationTests
 {
     [Fact]
-    public async Task Guests_move_with_their_definitions_and_autostart_flags()
+    public async Task Three_guests_migrate_at_once_and_the_registered_ones_return()
     {
-        await using var pool = await Pool.StartAsync();
-        pool.Libvirt.Add(new("web", IsPersistent: true, HasAutostart: true), new("db", IsPersistent: true), new("temporary"));
+        await using var pool = await EvacuatedPool.StartAsync(new("a"), new("b"), new("c"), new("7", IsRegistered: false));
+        var (threeRun, running, most) = (new TaskCompletionSource(), 0, 0);
+        pool.OnMigration = async (_, stop) =>
+        {
+            lock (threeRun)
+            {
+                most = Math.Max(most, ++running);
+                if (running == 3)
+                {
+                    threeRun.TrySetResult();
+                }
+            }
+            await threeRun.Task.WaitAsync(Hang.Limit, stop);
+            lock (threeRun)
+            {
+                running--;
+            }
+        };
 
-        var result = await pool.EvacuateAsync();
+        Assert.Null(await pool.EvacuateAsync());
 
-        Assert.Null(result.Failure);
-        Assert.Equal(["migrated", "migrated", "migrated"], result.Guests.Select(guest => guest.Result));
-        Assert.Equal([new("web", true, true), new("db", true), new Guest("temporary")], pool.Libvirt.On("host2"));
-        Assert.True(pool.Node.Hosts.IsInMaintenance);
-        Assert.EndsWith("spm host maintenance host1 off", result.WayBack, StringComparison.Ordinal);
+        Assert.Equal(3, most);
+        Assert.Equal("7 migrated host3, a migrated host3, b migrated host3, c migrated host3", Outcomes(pool));
+        Assert.True(pool.Source.Hosts.IsInMaintenance);
+        Assert.EndsWith("spm host maintenance host2 off --bring-back", pool.Details.Evacuation!.WayBack);
+
+        Assert.Null(await pool.RunAsync(new ReturnGuestsRequest()));
+
+        Assert.Equal("a migrated host2, b migrated host2, c migrated host2", Outcomes(pool));
+        Assert.False(pool.Source.Hosts.IsInMaintenance);
     }
 
     [Fact]
-    public async Task Guests_move_whatever_their_names_are()
+    public async Task A_running_task_is_waited_for_and_a_guest_that_it_has_moved_or_stopped_stays_so()
     {
-        await using var pool = await Pool.StartAsync();
-        Guest[] guests = [new("7", true, true), new(" web ", true, true), new("--live", true, true)];
-        pool.Libvirt.Add(guests);
+        await using var pool = await EvacuatedPool.StartAsync(new("busy"), new("moving"), new("stopping"));
+        var isBusy = true;
+        pool.OnMigration = (guest, _) =>
+        {
+            if (guest.Name == "busy" && !Interlocked.Exchange(ref isBusy, false))
+            {
+                return Task.CompletedTask;
+            }
+            guest.Host = guest.Name == "moving" ? "host1" : guest.Host;
+            guest.State = guest.Name == "stopping" ? DefinitionReply.Stopped : guest.State;
+            throw Refusal.Conflict("a task is running.").Because(GuestRequest.Busy);
+        };
 
-        Assert.Null((await pool.EvacuateAsync()).Failure);
-        Assert.Equal(guests, pool.Libvirt.On("host2"));
+        Assert.Null(await pool.EvacuateAsync(restartOthers: true));
+
+        Assert.Equal("busy migrated host3, moving migrated host1", Outcomes(pool));
+        Assert.Equal(DefinitionReply.Stopped, pool.Guests[2].State);
     }
 
     [Fact]
-    public async Task Every_repetition_fails_while_a_guest_without_pool_disks_remains()
+    public async Task Every_repetition_fails_while_a_guest_remains_and_only_registered_ones_are_restarted()
     {
-        await using var pool = await Pool.StartAsync();
-        pool.Libvirt.Add(new("web"), new("router", CanMigrate: false));
+        await using var pool = await EvacuatedPool.StartAsync(
+            new("router", IsRegistered: false, CanMigrate: false), new("web", CanMigrate: false));
 
-        Assert.Contains("not moved from 'host1': router.", (await pool.EvacuateAsync()).Failure?.Message);
-        Assert.Contains("not moved from 'host1': router.", (await pool.EvacuateAsync()).Failure?.Message);
+        Assert.Matches("not moved from 'host2': (router, web|web, router).*--restart-others", await pool.EvacuateAsync());
+        Assert.Contains("not moved from 'host2': router.", await pool.EvacuateAsync(restartOthers: true));
+
+        Assert.Equal("router left , web restarted host3", Outcomes(pool));
     }
 
     [Fact]
-    public async Task A_guest_that_starts_during_the_evacuation_fails_it()
+    public async Task A_guest_that_no_other_host_can_start_is_off_until_the_return_unlike_one_that_its_user_has_stopped()
     {
-        await using var pool = await Pool.StartAsync();
-        pool.Libvirt.Add(new Guest("web"));
-        pool.Libvirt.AfterMigration = () => pool.Libvirt.Add(new Guest("late"));
+        await using var pool = await EvacuatedPool.StartAsync(
+            new("tied", CanMigrate: false) { Needs = "host2" }, new("off") { State = DefinitionReply.Stopped, Home = "host2" });
 
-        Assert.Contains("not moved from 'host1': late.", (await pool.EvacuateAsync()).Failure?.Message);
+        Assert.Null(await pool.EvacuateAsync(restartOthers: true));
+        Assert.Equal("tied stopped ", Outcomes(pool));
+        Assert.Null(await pool.RunAsync(new ReturnGuestsRequest()));
+
+        Assert.Equal("tied started host2", Outcomes(pool));
+        Assert.Equal(DefinitionReply.Stopped, pool.Guests[1].State);
     }
 
     [Fact]
-    public async Task A_guest_that_libvirt_does_not_manage_fails_it()
+    public async Task A_guest_that_does_not_start_at_home_runs_again_where_it_was()
     {
-        await using var pool = await Pool.StartAsync();
-        pool.Node.Watched.Add(new GuestReply("plain", "/run/plain.qmp", "running", []));
+        await using var pool = await EvacuatedPool.StartAsync(
+            new Vm("web", CanMigrate: false) { Host = "host3", Home = "host2", Needs = "host3" });
 
-        Assert.Contains("spm guest migrate", Assert.Single((await pool.EvacuateAsync()).Guests).Error);
+        Assert.Contains("have not returned: web.", await pool.RunAsync(new ReturnGuestsRequest { RestartOthers = true }));
+
+        Assert.Equal((DefinitionReply.Running, "host3"), (pool.Guests[0].State, pool.Guests[0].Host));
     }
 
     [Fact]
-    public async Task A_host_that_runs_QEMU_and_whose_libvirt_does_not_respond_is_not_reported_as_empty()
+    public async Task A_cancellation_ends_the_migrations_and_restarts_no_guest()
     {
-        await using var pool = await Pool.StartAsync();
-        (pool.Libvirt.IsDown, pool.RunsQemu) = (true, true);
+        await using var pool = await EvacuatedPool.StartAsync(new("a"), new("b"), new("c"), new("d"));
+        using var interrupt = new CancellationTokenSource();
+        pool.OnMigration = async (_, stop) =>
+        {
+            await interrupt.CancelAsync();
+            await Task.Delay(Hang.Limit, stop);
+        };
 
-        await Assert.ThrowsAsync<Refusal>(() => pool.EvacuateAsync());
+        await Assert.ThrowsAsync<WorkCancelledException>(() => pool.EvacuateAsync(restartOthers: true, interrupt.Token));
+
+        await using var source = new NodeClient(pool.Source.Url);
+        Assert.All(await source.DiskTasksAsync(), task => Assert.Equal("cancelled", task.State));
+        Assert.All(pool.Guests, guest => Assert.Equal((DefinitionReply.Running, "host2"), (guest.State, guest.Host)));
     }
 
     [Fact]
-    public async Task A_host_with_a_watched_guest_whose_libvirt_does_not_respond_is_not_reported_as_empty()
+    public async Task A_guest_that_starts_meanwhile_or_that_libvirt_does_not_manage_fails_it_and_a_saved_one_is_named()
     {
-        await using var pool = await Pool.StartAsync();
-        pool.Node.Watched.Add(new GuestReply("web", $"libvirt:{Guid.NewGuid()}", "running", []));
-        pool.Libvirt.IsDown = true;
+        await using var pool = await EvacuatedPool.StartAsync(new("web"), new("old") { State = DefinitionReply.Saved });
+        pool.Source.Watched.Add(new GuestReply("plain", "/run/plain.qmp", "running", []));
+        pool.OnMigration = (_, _) => Task.Run(() => pool.Guests.Add(new("late")));
 
-        await Assert.ThrowsAsync<Refusal>(() => pool.EvacuateAsync());
+        Assert.Contains("not moved from 'host2': plain, late.", await pool.EvacuateAsync());
+
+        Assert.Contains("guest 'old' stays on 'host2' with its saved memory", Assert.Single(pool.Details.Notes));
+    }
+
+    [Fact]
+    public async Task A_host_whose_node_is_down_is_evacuated_only_once_it_is_dead_and_has_no_active_disk()
+    {
+        await using var pool = await EvacuatedPool.StartAsync();
+        await pool.Source.StopAnsweringAsync();
+        Assert.Contains("Start that node", await pool.EvacuateAsync());
+
+        pool.Introduce(host => host.Name == "host2" ? host with { State = "dead" } : host);
+        var disk = VolumeReply.Merged("db") with { ActiveHosts = [new("host2", 2, ActiveHost.Write)] };
+        pool.Nodes[0].Intercept = request => request is ListVolumesRequest ? new[] { disk } : null;
+        Assert.Contains("spm host confirm-dead host2", await pool.EvacuateAsync());
+
+        pool.Nodes[0].Intercept = _ => null;
+        pool.Guests.Add(new("web"));
+        Assert.Null(await pool.EvacuateAsync());
+        Assert.Equal("web started host3", Outcomes(pool));
     }
 
     [Theory]
-    [InlineData("host1", "host2", false)]
-    [InlineData("host2", "host1", true)]
-    public async Task An_idle_host_whose_libvirt_does_not_respond_is_evacuated_with_a_warning(string host, string to, bool runsQemuHere)
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_node_of_the_previous_release_is_refused_before_anything_changes(int index)
     {
-        await using var pool = await Pool.StartAsync();
-        (pool.Libvirt.IsDown, pool.RunsQemu) = (true, runsQemuHere);
-        var command = new TestCommand();
+        await using var pool = await EvacuatedPool.StartAsync(new Vm("web"));
+        pool.Nodes[index].Build = "1.5.0+0e951ce3";
+        pool.Introduce();
+        var advice = $"Upgrade ovirt-spm on 'host{index + 1}' first";
 
-        Assert.Null((await pool.EvacuateAsync(command.Context, host, to)).Failure);
-        Assert.Contains($"may still run on '{host}'", Assert.Single(command.Notes), StringComparison.Ordinal);
-    }
+        Assert.Contains(advice, await pool.EvacuateAsync(restartOthers: true));
+        Assert.False(pool.Source.Hosts.IsInMaintenance);
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_host_whose_node_is_down_is_empty_only_if_its_libvirt_is_down_too(bool isOff)
-    {
-        await using var pool = await Pool.StartAsync();
-        pool.Libvirt.Add(new Guest("web"));
-        (pool.Node.Hosts.IsDown, pool.Libvirt.IsDown) = (true, isOff);
+        (pool.Guests[0].Host, pool.Guests[0].Home) = ("host3", "host2");
+        var failure = await pool.RunAsync(new ReturnGuestsRequest { RestartOthers = true });
+        Assert.Contains(advice, pool.Details.Evacuation?.Guests[0].Error ?? failure);
 
-        var failure = (await pool.EvacuateAsync()).Failure;
-
-        Assert.Equal(isOff, failure is null);
-        Assert.DoesNotContain("confirm-dead", failure?.Message ?? "", StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_saved_guest_is_named_in_a_warning()
-    {
-        await using var pool = await Pool.StartAsync();
-        pool.Libvirt.Add(new Guest("web", IsSaved: true));
-        var command = new TestCommand();
-
-        Assert.Null((await pool.EvacuateAsync(command.Context)).Failure);
-        Assert.Contains("guest 'web' stays on 'host1' with its saved memory", Assert.Single(command.Notes), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task A_silent_host_with_an_active_disk_is_not_reported_as_empty()
-    {
-        await using var pool = await Pool.StartAsync();
-        (pool.Node.Hosts.IsDown, pool.Libvirt.IsDown) = (true, true);
-        var disk = VolumeReply.Merged("db") with { ActiveHosts = [new("host1", 1, ActiveHost.Write)] };
-        pool.Node.Intercept = request => request is ListVolumesRequest ? new[] { disk } : null;
-
-        Assert.Contains("spm host confirm-dead host1", (await pool.EvacuateAsync()).Failure?.Message);
+        pool.Guests[0].Host = $"host{index + 1}";
+        await using var node = new NodeClient(pool.Nodes[0].Url);
+        var migration = new MigrateGuestRequest { Disk = $"{pool.Guests[0].Uuid}" };
+        Assert.Contains(advice, (await Assert.ThrowsAsync<Refusal>(() => node.BeginAsync(migration))).Message);
     }
 
     [Fact]
     [Trait("sweep", "workflows")]
     public async Task An_interrupted_evacuation_is_completed_by_repeating_it()
     {
-        await using var pool = await Pool.StartAsync();
+        await using var pool = await EvacuatedPool.StartAsync();
+        var request = new EvacuateHostRequest("host3") { Disk = "host2", RestartOthers = true };
         await TestCommand.InterruptEverywhereAsync(
-            [pool.Node],
+            [pool.Nodes[0]],
             prepare: () =>
             {
-                pool.Libvirt.On("host2").Clear();
-                pool.Libvirt.Add(new Guest("web", IsPersistent: true, HasAutostart: true));
+                pool.Guests.Clear();
+                pool.Guests.AddRange([new("web"), new("tied", CanMigrate: false)]);
                 return Task.CompletedTask;
             },
-            operation: async context => Assert.Null((await pool.EvacuateAsync(context)).Failure),
+            operation: context => new Evacuation(context, pool.Nodes[0].Url, request).RunAsync(),
             check: () =>
             {
-                Assert.Equal([new Guest("web", true, true)], pool.Libvirt.On("host2"));
+                Assert.All(pool.Guests, guest => Assert.Equal("running host3 host2", $"{guest.State} {guest.Host} {guest.Home}"));
                 return Task.CompletedTask;
             });
     }
 
-    sealed record Guest(string Name, bool IsPersistent = false, bool HasAutostart = false, bool CanMigrate = true, bool IsSaved = false)
-    {
-        public Guid Uuid => new(SHA256.HashData(Encoding.UTF8.GetBytes(Name))[..16]);
-    }
-
-    /// <summary>Two hosts' libvirt, behind the virsh commands that an evacuation uses.</summary>
-    sealed class ScriptedLibvirt
-    {
-        readonly Dictionary<string, List<Guest>> hosts = new() { ["qemu:///system"] = [], ["qemu+ssh://host2/system"] = [] };
-
-        public bool IsDown { get; set; }
-
-        public Action? AfterMigration { get; set; }
-
-        public void Add(params Guest[] guests) => hosts["qemu:///system"].AddRange(guests);
-
-        public List<Guest> On(string host) => hosts[$"qemu+ssh://{host}/system"];
-
-        public Task<string> RunAsync(params string[] words)
-        {
-            var guests = IsDown ? throw Refusal.Conflict("virsh refused: no connection") : hosts[words[0]["--connect=".Length..]];
-            if (words[1] == "list")
-            {
-                var listed = guests.Where(one => one.IsPersistent || !words.Contains("--persistent"))
-                    .Where(one => one.HasAutostart || !words.Contains("--autostart"))
-                    .Where(one => one.IsSaved == words.Contains("--with-managed-save"));
-                return Task.FromResult(string.Join('\n', listed.Select(one => $"{one.Uuid} {one.Name}")));
-            }
-            var guest = guests.Single(one => $"{one.Uuid}" == words[Array.IndexOf(words, "--domain") + 1]);
-            if (words[1] == "autostart")
-            {
-                guests[guests.IndexOf(guest)] = guest with { HasAutostart = true };
-                return Task.FromResult("");
-            }
-            guests.Remove(guest.CanMigrate ? guest : throw Refusal.Conflict("virsh refused: unsafe migration"));
-            hosts[words[^1]].Add(new(guest.Name, IsPersistent: words.Contains("--persistent")));
-            AfterMigration?.Invoke();
-            return Task.FromResult("");
-        }
-    }
-
-    /// <summary>The command runs on <c>host1</c>, whose node forwards the requests for <c>host2</c>.</summary>
-    sealed class Pool(TestNode node, TestNode second) : IAsyncDisposable
-    {
-        public TestNode Node => node;
-
-        public ScriptedLibvirt Libvirt { get; } = new();
-
-        public bool RunsQemu { get; set; }
-
-        public static async Task<Pool> StartAsync()
-        {
-            var (first, second) = (await TestNode.StartAsync(), await TestNode.StartAsync());
-            second.HostName = "host2";
-            first.OtherHosts.Add(new(2, "host2", "live", 1, second.Url, "hsm", 0, "none", null, 0, Maintenance: false, "node"));
-            return new Pool(first, second);
-        }
-
-        public Task<EvacuationResult> EvacuateAsync(WorkflowContext? context = null, string host = "host1", string to = "host2") =>
-            new Evacuation(context ?? new TestCommand().Context, [node.Url], Libvirt.RunAsync, "ssh") { RunsQemu = () => RunsQemu }
-                .RunAsync(host, to);
-
-        public async ValueTask DisposeAsync()
-        {
-            await node.DisposeAsync();
-            await second.DisposeAsync();
-        }
-    }
+    static string Outcomes(EvacuatedPool pool) => string.Join(
+        ", ", pool.Details.Evacuation!.Guests.Select(one => $"{one.Guest} {one.Result} {one.Host}").Order(StringComparer.Ordinal));
 }

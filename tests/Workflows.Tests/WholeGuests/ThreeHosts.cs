@@ -157,10 +157,12 @@ sealed class ThreeHosts(BackupWorld world) : IGuestOperations, ICallers, IAsyncD
 
     public Task<TaskReply?> TryForwardAsync(WorkflowContext context, GuestRequest request) => product.TryForwardAsync(context, request);
 
-    public Task<GuestRecordReply> CheckAsync(WorkflowContext context, GuestRequest request) => product.CheckAsync(context, request);
+    public Task<GuestRecordReply?> CheckAsync(WorkflowContext context, GuestRequest request) => product.CheckAsync(context, request);
 
     public Task<TaskReply?> FindEqualAsync(WorkflowContext context, GuestRecordReply guest, GuestRequest request, string task) =>
         product.FindEqualAsync(context, guest, request, task);
+
+    public Task MoveAllAsync(WorkflowContext context, HostGuestsRequest request) => product.MoveAllAsync(context, request);
 
     public async Task<VolumeReply?> RunAsync(WorkflowContext context, GuestRequest request, string task)
     {

@@ -17,21 +17,20 @@ sizeInput.addEventListener('input', previewSize);
 box.querySelector('form').addEventListener('submit', (event) => { event.preventDefault(); run(current); });
 
 // Fields of `what`:
-//   title, text, code (a command to show), yes (the button's label; without one, the dialog only informs), danger
+//   title, text, yes (the button's label), danger
 //   waits (a text that is shown while the request runs)
 //   name {label, value}; choice {label, options, value} with a list of [value, text]
 //   size {label, value, from, describe(words), isFinal}, where `from` is the size that '+1G' adds to. If choice.hasSize is set, a chosen
 //     value makes the size optional.
-//   call({name, choice, bytes, run}) sends the requests, where run(method, path, body) waits for a task
+//   call({name, choice, bytes, run}) sends the requests, where run(method, path, body, headers) waits for a task
 //   done(reply) returns the message of success
 export function confirm(what) {
   current = what;
   home = document.activeElement.closest('section')?.querySelector('h2');
-  for (const [id, text] of Object.entries({ title: what.title, text: what.text, code: what.code, refused: '', progress: '', read: '' })) {
+  for (const [id, text] of Object.entries({ title: what.title, text: what.text, refused: '', progress: '', read: '' })) {
     say(find(`ask-${id}`), text ?? '');
   }
   find('ask-yes').classList.toggle('danger', !!what.danger);
-  find('ask-yes').hidden = !what.yes;
   showBusy(what, false);
   find('ask-choice').replaceChildren(...(what.choice?.options ?? []).map(optionOf));
   for (const [input, wanted] of [[find('ask-name'), what.name], [find('ask-choice'), what.choice], [sizeInput, what.size]]) {
@@ -41,7 +40,7 @@ export function confirm(what) {
   }
   followChoice();
   box.showModal();
-  const first = find(box.querySelector('input:enabled, select:enabled')?.id ?? (what.danger || !what.yes ? 'ask-no' : 'ask-yes'));
+  const first = find(box.querySelector('input:enabled, select:enabled')?.id ?? (what.danger ? 'ask-no' : 'ask-yes'));
   first.focus();
   first.select?.();
 }
@@ -85,13 +84,13 @@ function previewSize() {
 function showBusy(what, isBusy) {
   if (current !== what) return;
   find('ask-yes').disabled = isBusy;
-  say(find('ask-yes'), isBusy ? 'Working…' : what.yes ?? '');
-  say(find('ask-no'), isBusy || !what.yes ? 'Close' : 'Not now');
+  say(find('ask-yes'), isBusy ? 'Working…' : what.yes);
+  say(find('ask-no'), isBusy ? 'Close' : 'Not now');
   say(find('ask-progress'), (isBusy && what.waits) || '');
 }
 
 async function run(what) {
-  if (find('ask-yes').disabled || !what.yes) return;
+  if (find('ask-yes').disabled) return;
   showBusy(what, true);
   say(find('ask-refused'), '');
   const report = (task) => current === what
@@ -101,7 +100,8 @@ async function run(what) {
     const bytes = what.size ? await readSize() : 0;
     // A change that cannot be undone waits until the user has seen how its size was understood.
     if (what.size?.isFinal && shown?.bytes !== bytes) return;
-    const reply = await what.call({ name, choice, bytes, run: (method, path, body) => runTask(method, path, body, report) });
+    const follow = (method, path, body, headers) => runTask(method, path, body, report, headers);
+    const reply = await what.call({ name, choice, bytes, run: follow });
     await Promise.allSettled([ask('GET', '/live/fresh'), readOtherDomains(true)]);
     if (current === what) close();
     const notes = (reply?.details?.notes ?? reply?.warnings ?? []).map((note) => `${plain(note)}.`);

@@ -2,6 +2,7 @@
 import { confirm } from './ask.js';
 import { allGuests } from './domains.js';
 import { date, many } from './format.js';
+import { destinations } from './hosts.js';
 import { otherUsers } from './jobs.js';
 import { offered } from './menu.js';
 import { ask, onHost, Refused } from './node.js';
@@ -10,7 +11,6 @@ import { whyProtected } from './volumes.js';
 import { checkName, checkTyped, nameOfNow } from './words.js';
 
 const pathOf = (guest, route) => `/definitions/${guest.key}/${route}`;
-const shellWord = (text) => (/^[\w.@-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 const whyIncomplete = (guest) => guest.lacksDisk && 'One of its disks is in no domain that this host can reach.';
 
@@ -26,7 +26,7 @@ export function actionsOfGuest(guest) {
       offer('clone', 'Clone', clone, 'Copy it to a new guest', whyIncomplete(guest)),
       offer('mark', guest.restart ? 'Restart off' : 'Restart on', mark,
         `${guest.restart ? 'Leave it off' : 'Restart it'} after a crash or a failure of its host`),
-      offer('migrate', 'Migrate', showMigration, 'Show the command'),
+      offer('migrate', 'Migrate', migrate, 'Move it to another host while it runs'),
       offer('delete', 'Delete', remove, 'Remove it from the pool'),
     ] : []),
   ];
@@ -108,11 +108,15 @@ function mark(guest) {
   });
 }
 
-function showMigration(guest) {
+function migrate(guest) {
+  const path = `/definitions/${guest.unregistered ? encodeURIComponent(guest.name) : guest.key}/migration`;
   confirm({
-    title: `Migrate ${guest.name}`,
-    text: 'A migration needs your SSH login to the hosts. Run this as root on any of them, and add --to HOST to choose the host:',
-    code: `spm guest migrate ${guest.name.startsWith('-') ? guest.key : shellWord(guest.name)}`,
+    title: `Migrate ${guest.name}?`,
+    text: 'It keeps running while its memory is copied to the other host.',
+    yes: 'Migrate',
+    choice: destinations(guest.host),
+    call: ({ choice, run }) => run('POST', path, { to: choice || undefined }, onHost(guest.unregistered && guest.host)),
+    done: (task) => `${guest.name} is running on ${task.details.host}.`,
   });
 }
 

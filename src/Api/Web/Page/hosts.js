@@ -60,9 +60,44 @@ function actionsOf(host) {
     offered(host, 'hand-over', 'Hand over', () => askHandOver(null)),
     offered(host, 'make-spm', 'Make SPM', () => askHandOver(host)),
     offered(host, 'maintenance', host.maintenance ? 'End maintenance' : 'Maintenance', () => askMaintenance(host)),
+    offered(host, 'evacuate', 'Evacuate', () => askEvacuation(host)),
+    offered(host, 'bring-back', 'Bring back', () => askReturn(host)),
     offered(host, 'confirm-dead', 'Confirm dead', () => askConfirmDead(host)),
     offered(host, 'forget', 'Forget', () => askForget(host)),
   ].filter(Boolean);
+}
+
+// The choice of a dialog among the hosts that could receive the guests of `source`.
+export function destinations(source) {
+  const others = [...pool.hosts.values()].filter((host) => host.name !== source && host.load?.hasLibvirt && !host.maintenance);
+  return { label: 'To', options: [['', 'the host with most free memory'], ...others.map(({ name }) => [name, name])] };
+}
+
+const moved = (task) => many(task.details.evacuation.guests.filter((guest) => guest.host).length, 'guest');
+
+function askEvacuation(host) {
+  const choice = destinations(host.name), restart = ' restart';
+  choice.options.splice(1, 0, [restart, 'the same, and restart the guests that cannot migrate']);
+  confirm({
+    title: `Evacuate ${host.name}?`,
+    text: 'The host enters maintenance, and its guests migrate. If it has failed, its registered guests start on the other hosts.',
+    yes: 'Evacuate',
+    choice,
+    call: ({ choice: to, run }) => run('POST', `/hosts/${encodeURIComponent(host.name)}/evacuation`,
+      to === restart ? { restartOthers: true } : { to: to || undefined }),
+    done: (task) => `Moved ${moved(task)} from ${host.name}.`,
+  });
+}
+
+function askReturn(host) {
+  confirm({
+    title: `Bring the guests back to ${host.name}?`,
+    text: 'The host leaves maintenance, and the guests that an evacuation or a restart has taken from it return.',
+    yes: 'Bring back',
+    choice: { label: 'If one cannot migrate', options: [['', 'Leave it'], ['restart', 'Restart it']] },
+    call: ({ choice, run }) => run('POST', `/hosts/${encodeURIComponent(host.name)}/return`, { restartOthers: !!choice }),
+    done: (task) => `Returned ${moved(task)} to ${host.name}.`,
+  });
 }
 
 function askConfirmDead(host) {

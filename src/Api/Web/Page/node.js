@@ -27,13 +27,14 @@ export async function ask(method, path, body, headers = {}) {
 }
 
 // Starts an operation, and waits for its task. Calls report(task) while that runs.
-export async function runTask(method, path, body, report) {
-  let task = await ask(method, path, body, { Prefer: 'respond-async' });
+export async function runTask(method, path, body, report, headers = {}) {
+  let task = await ask(method, path, body, { ...headers, Prefer: 'respond-async' });
   while (!task.hasEnded) {
     report(task);
     task = await ask('GET', `/disk-tasks/${encodeURIComponent(task.task)}?wait=1`);
   }
-  if (task.state !== 'done') throw new Refused(409, task.error ?? 'The task was cancelled.');
+  const left = (task.details?.evacuation?.guests ?? []).filter(({ error }) => error).map(({ guest, error }) => `${guest}: ${error}`);
+  if (task.state !== 'done') throw new Refused(409, [task.error ?? 'The task was cancelled.', ...left].join(' '));
   return task;
 }
 

@@ -50,8 +50,9 @@ function draw({ cells: [name, started, state, acts] }, task) {
 function askCancel(task) {
   confirm({
     title: `Cancel: ${task.kind} ${task.subject}?`,
-    text: `${percent(task.progress)} complete. The disk keeps its data, and the task has to be started again. `
-      + 'A snapshot whose deletion is cancelled may no longer be usable.',
+    text: `${percent(task.progress)} complete. ` + (/^(host-|guest-migrate)/.test(task.kind)
+      ? 'A guest that has not migrated yet stays on its host.'
+      : 'The disk keeps its data, and the task has to be started again. A snapshot whose deletion is cancelled may no longer be usable.'),
     yes: 'Cancel the task',
     call: () => ask('DELETE', `/disk-tasks/${encodeURIComponent(task.id)}`),
     done: (reply) => `The task is ${reply.state}.`,

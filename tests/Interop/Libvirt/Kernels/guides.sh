@@ -19,7 +19,7 @@ commands_of() {
 # The hosts have no terminal, SSH or KVM, and their guests have no operating system.
 adapted() {
     local small='--memory 32 --osinfo generic --virt-type qemu --machine pc --noautoconsole --nonetworks --graphics none --console none'
-    sed -E "s/ +#.*//; s/^spm guest migrate .*/& --transport tcp/; s/ --cloud-init//
+    sed -E "s/ +#.*//; s/ --cloud-init//
         s/--memory 2048 --osinfo debian11/$small --controller usb,model=none/; s/--print virt-install\)/&,bus=virtio/
         s/^spm guest stop .*/& --force/; s/^spm disk delete [a-z-]+$/& --yes/" <<<"$1"
 }
