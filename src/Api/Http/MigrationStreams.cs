@@ -5,7 +5,7 @@ static class MigrationStreams
 {
     public const string Libvirt = "libvirt", Memory = "memory";
 
-    /// <summary>More than a Unix socket holds, so that one read empties it.</summary>
+    /// <summary>About what a Unix socket holds.</summary>
     const int BufferBytes = 256 << 10;
 
     /// <summary>Copies in both directions until one has ended. Both programs notice a broken connection by themselves.</summary>
@@ -21,13 +21,27 @@ static class MigrationStreams
         return first == copies[1];
     }
 
+    /// <summary>TLS yields one record at a time. Passing on all that has arrived saves system calls, and wake-ups of QEMU.</summary>
     static async Task CopyAsync(Stream from, Stream to, Func<Task>? beforeWrite, CancellationToken stop)
     {
-        var buffer = new byte[BufferBytes];
-        while (await from.ReadAsync(buffer, stop) is > 0 and var count)
+        var (filling, spare) = (new byte[BufferBytes], new byte[BufferBytes]);
+        var (start, end) = (0, 0);
+        for (var reading = from.ReadAsync(filling, stop).AsTask(); await reading is > 0 and var count;)
         {
-            await (beforeWrite?.Invoke() ?? Task.CompletedTask);
-            await to.WriteAsync(buffer.AsMemory(0, count), stop);
+            end += count;
+            var piece = filling.AsMemory(start, end - start);
+            var isFull = end == BufferBytes;
+            if (isFull)
+            {
+                (filling, spare, start, end) = (spare, filling, 0, 0);
+            }
+            reading = from.ReadAsync(filling.AsMemory(end), stop).AsTask();
+            if (isFull || reading is not { IsCompletedSuccessfully: true, Result: > 0 })
+            {
+                await (beforeWrite?.Invoke() ?? Task.CompletedTask);
+                await to.WriteAsync(piece, stop);
+                start = end;
+            }
         }
     }
 }
