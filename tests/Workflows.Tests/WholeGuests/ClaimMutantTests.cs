@@ -18,7 +18,7 @@ public sealed class ClaimMutantTests
         new("silent-holder-replaced", "H36: a holder that does not answer counts as dead",
             "src/Workflows", "WholeGuests/ClaimTaking.cs", "holder.State == \"free\"", "holder.State != \"\""),
         new("steps-not-ended", "H36: a claim is taken over without ending its steps",
-            "src/Workflows", "WholeGuests/ClaimTaking.cs", "if (ended is not [])", "if (ended is null)"),
+            "src/Workflows", "WholeGuests/ClaimTaking.cs", "if (rivals.Exists(rival => rival.Kind !=", "if (rivals.Exists(rival => rival.Kind =="),
         new("late-step-admitted", "H36: the SPM admits a step of an attempt that it has ended",
             "src/Api", "Http/AttemptGate.cs", "ended.UnionWith(instances);", ""),
         new("admitted-step-forgotten", "H36: the SPM does not wait for a step that it has admitted",
