@@ -155,7 +155,7 @@ sealed class TaskWatch(NodeClient node, TaskReply task, TimeProvider clock)
     {
         if (owner != TaskOwner.Spm)
         {
-            var list = Reply.Kind.StartsWith("guest-", StringComparison.Ordinal) ? "spm guest list --all" : "spm volume list";
+            var list = Reply.Kind.Split('-')[0] is "guest" or "host" ? "spm guest list --all" : "spm volume list";
             return $"{lost.Message} '{list}' shows the outcome.";
         }
         var stopped = $"the SPM that ran task {Reply.Task} stopped before making any change. It is safe to retry";

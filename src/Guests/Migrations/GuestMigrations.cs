@@ -5,7 +5,7 @@ namespace OvirtSpm.Guests.Migrations;
 /// <summary>Begins the migrations that leave this host, and resumes the settling of those that a restart has interrupted.</summary>
 sealed class GuestMigrations(MigrationHost host) : IMigrationSource
 {
-    /// <summary>The nodes of all domains share the notes, but libvirt allows only one migration of a guest anyway.</summary>
+    /// <summary>The note is also the claim on a guest that has no record.</summary>
     readonly Lock gate = new();
 
     readonly List<MigrationNote> interrupted =

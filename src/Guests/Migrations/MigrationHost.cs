@@ -11,8 +11,6 @@ sealed record MigrationHost(
     AttachmentService Disks, DiskSources Sources, OtherDomains Others, GuestFolder Folder, IMembers? Members,
     Func<string, Task<HostSign>> ProbeAsync, Func<Guid, IMigratingGuest> Libvirt)
 {
-    const int SIGKILL = 9;
-
     static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1), QueryTimeout = TimeSpan.FromSeconds(3);
     static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20), LongestPause = TimeSpan.FromSeconds(1);
 
@@ -49,7 +47,7 @@ sealed record MigrationHost(
     /// <summary>libvirt takes this for a crash. It would take its own <c>destroy</c> for the wish of a user.</summary>
     public void Kill(TunnelRequest migration, string why)
     {
-        if (LibvirtFiles.PidOf(Folder.Root, migration.Name) is { } pid && ProcessIdentity.Of(pid)?.Signal(SIGKILL) == true)
+        if (Live.Libvirt.TryKill(migration.Guest, migration.Name))
         {
             Live.Log.Warn($"this host's copy of guest '{migration.Name}' was destroyed, because {why}");
         }

@@ -47,7 +47,8 @@ static class InitVerbs
             lun, name, address, watchdog, ioTimeout, watchdogTimeout, takeover, config, sectorSize, yes, json,
         };
         command.SetAction(async parsed => await RunAsync(parsed, await SetupPlan.FirstAsync(
-            Choice(parsed, parsed.GetValue(lun)) with {
+            Choice(parsed, parsed.GetValue(lun)) with
+            {
                 IoTimeoutSeconds = parsed.GetResult(ioTimeout) is { Implicit: false } ? parsed.GetValue(ioTimeout) : null,
                 WatchdogTimeoutSeconds = parsed.GetResult(watchdogTimeout) is { Implicit: false } ? parsed.GetValue(watchdogTimeout) : null,
                 Takeover = parsed.GetValue(takeover) })));

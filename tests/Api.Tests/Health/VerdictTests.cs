@@ -14,7 +14,7 @@ public sealed class VerdictTests
     readonly TestPool pool = new(new ManualClock());
 
     [Theory]
-    [InlineData("live", true, false, "live", "make-spm maintenance")]
+    [InlineData("live", true, false, "live", "make-spm maintenance evacuate")]
     [InlineData("live", false, false, "unreachable", "make-spm! maintenance!")]
     [InlineData("live", false, true, "fenced", "")]
     [InlineData("fail", false, false, "lost", "")]

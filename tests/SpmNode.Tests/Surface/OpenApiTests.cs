@@ -15,7 +15,7 @@ public sealed class OpenApiTests : IAsyncLifetime
     /// <summary>What a node in a script has not got.</summary>
     static readonly string[] refused =
     [
-        "postDefinitionMigration", "postTunnels", "getTunnel", "deleteTunnel",
+        "postDefinitionMigration", "postTunnels", "getTunnel", "deleteTunnel", "postHostEvacuation", "postHostReturn",
         "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
         "postChannelFinish", "deleteChannel", "postTransferDelegation", "postDefinitionClones", "postDefinitionSnapshots",
         "postDefinitionSnapshotDeletion", "postDefinitionRevert", "postTransferMemory", "postTransferVolumeContent",
