@@ -62,7 +62,13 @@ static class Advice
 
     /// <summary>R65: the state of a host that has withdrawn, and the way back.</summary>
     public static string Withdrawn(string host) =>
-        $"'{host}' has lost its storage, and has withdrawn from this domain. Repair its paths, move its other guests away, and reboot it";
+        $"'{host}' has lost its storage, and has withdrawn from this domain. Repair its paths, move its other guests away with "
+        + $"'spm host evacuate {Shell.Word(host)}', and reboot it";
+
+    /// <summary>R65: for a host that has lost its storage, and has not withdrawn.</summary>
+    public static string RepairPaths(string host) =>
+        $"That host answers, but has lost its storage. Repair its paths, and its guests resume. 'spm host fence {Shell.Word(host)}' "
+        + "ends them instead, so that they can start elsewhere";
 
     public static string AllowHost(string guest, IReadOnlyList<string> allowed, string host)
     {

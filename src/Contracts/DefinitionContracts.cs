@@ -177,6 +177,9 @@ public sealed record DiskUseReply(bool Writes, bool Runs, bool Leaves, string? S
     /// <summary>A migration has left a disk on another host for good.</summary>
     public bool IsLost { get; init; }
 
+    /// <summary>R65: null unless the host has lost this domain. The guests that use it; an empty UUID is another program.</summary>
+    public IReadOnlyList<Guid>? LostWith { get; init; }
+
     /// <summary>The id of the live task that is running on the guest.</summary>
     public string? Task { get; init; }
 }

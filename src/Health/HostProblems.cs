@@ -58,7 +58,7 @@ static class HostProblems
             return new(ProblemCode.HostLost, Severity.Warning, title,
                 $"{opening}. Boot it, or start its node. If it is gone for good, run 'spm host forget {word}'", $"spm host forget {word}");
         }
-        var text = $"{opening}, and has {Words.Named("disk", disks)} in use. Boot it, or start its node";
+        var text = $"{opening}, and has {Words.Named("disk", disks)} in use. Boot it, start its node, or repair its paths";
         var command = "spm guest list --all";
         if (pool.Own.Status.Kind == "file")
         {

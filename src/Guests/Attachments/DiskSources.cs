@@ -164,6 +164,8 @@ sealed class DiskSources(AttachmentService disks, DomainDisks poolDisks, OtherDo
         return own.IsEmpty ? null : new(writes, status == "running", own.Exists(one => one.IsLeaving), status, hold)
         {
             AreFiles = disks.IsFile, IsLost = own.Exists(one => one.State == AttachmentState.Lost),
+            LostWith = host.Membership.IsValid || host.Membership.ControlArea.Halt.IsWithdrawal ? null
+                : [.. disks.List.All.Where(one => !one.HasEnded).Select(one => LibvirtAddress.DomainOf(one.Guest) ?? Guid.Empty)],
             Task = disks.Tasks.Running.FirstOrDefault(task => task.Note.Qmp == address)?.Id,
         };
     }

@@ -26,7 +26,7 @@ sealed class GuestRestarts
         loop = new RestartLoop(host, store, silence, survey);
         readiness = new ReadinessWatch(host, survey, room);
         Halted = new HaltedGuests(disks, sources, others, runs, folder);
-        Withdrawn = new WithdrawnGuests(disks, store, runs, folder);
+        Withdrawn = new WithdrawnGuests(disks, store, runs, others, folder);
         stale = new StaleGuests(host, store, runs, HeldDisks);
         Running = new RunningGuests(host, sources, Fit, folder);
         stranded = new StrandedGuests(disks, store, Running, Fit, folder);

@@ -78,8 +78,8 @@ sealed class HeldDisks(AttachmentService disks, DiskSources sources)
         catch (Exception refused) when (Defects.IsExpected(refused))
         {
             // Only the refusal for a missing fence agent has that advice already.
-            return refused is Refusal { Code: RefusalCode.NotFound } ? refused.Message
-                : $"{refused.Message.TrimEnd('.')}. {Advice.ReleaseHost(order.Host)}";
+            var advice = order.Withdraw is null ? Advice.ReleaseHost(order.Host) : Advice.RepairPaths(order.Host);
+            return refused is Refusal { Code: RefusalCode.NotFound } ? refused.Message : $"{refused.Message.TrimEnd('.')}. {advice}";
         }
     }
 }

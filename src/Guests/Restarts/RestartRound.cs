@@ -132,7 +132,7 @@ sealed class RestartRound(RestartSite site, Func<HostStanding, IRestartTarget> n
             && RestartPlan.StrandedOn(site, holder.Host, admitted) is [_, ..] stranded)
         {
             var why = $"{held}, and has not withdrawn, because no host would start {Words.Named("guest", stranded)}";
-            return decision with { Why = $"{why}. {Advice.ReleaseHost(holder.Host)}" };
+            return decision with { Why = $"{why}. {Advice.RepairPaths(holder.Host)}" };
         }
         return decision with { Why = refusals[holder.Host].FirstOrDefault() is { } refusal ? $"{held}: {refusal.Why}" : held };
     }

@@ -4,7 +4,7 @@ namespace OvirtSpm.Guests.Restarts;
 
 /// <summary>R65: what a withdrawal means for guests: on the host that has lost its storage, and for their records on the SPM.</summary>
 /// <remarks>Only <see cref="RecordAsync"/> uses the storage.</remarks>
-sealed class WithdrawnGuests(AttachmentService disks, DefinitionStore store, GuestRuns runs, GuestFolder folder)
+sealed class WithdrawnGuests(AttachmentService disks, DefinitionStore store, GuestRuns runs, OtherDomains domains, GuestFolder folder)
 {
     static readonly TimeSpan SearchLimit = TimeSpan.FromSeconds(4);
 
@@ -19,6 +19,10 @@ sealed class WithdrawnGuests(AttachmentService disks, DefinitionStore store, Gue
         if (others.Select(one => one.GuestName).OfType<string>().Distinct().Order(StringComparer.Ordinal).ToList() is [_, ..] names)
         {
             return $"that would end {Words.Named("guest", names)}, which the pool would not restart";
+        }
+        if (await FindHeldElsewhereAsync(endable) is { } held)
+        {
+            return $"guest '{held}' also has a disk in another lost domain, from which the host cannot withdraw";
         }
         try
         {
@@ -91,6 +95,17 @@ sealed class WithdrawnGuests(AttachmentService disks, DefinitionStore store, Gue
             return null;
         }
         return record with { IsRunning = false, RunDisks = null, Down = record.IsStopWanted ? null : stop.Down, Memory = stop.Memory };
+    }
+
+    /// <summary>A guest whose disk stays in use in another domain would be ended here, and could start nowhere.</summary>
+    async Task<string?> FindHeldElsewhereAsync(IReadOnlyList<Guid> endable)
+    {
+        var held = await Task.WhenAll(InUse.DistinctBy(one => one.Guest).Select(async one =>
+        {
+            var (replies, _) = await domains.AskAllAsync(new DefinitionStep.Use($"{LibvirtAddress.DomainOf(one.Guest)}"), SearchLimit);
+            return replies.Exists(reply => reply.Use?.LostWith?.Except(endable).Any() == true) ? one.GuestName : null;
+        }));
+        return held.OfType<string>().FirstOrDefault();
     }
 
     bool HasExited(Attachment one) => one is { IsLibvirt: true, GuestName: { } name } && LibvirtFiles.HasExited(host.Libvirt.Root, name);

@@ -26,16 +26,26 @@ sealed class Evacuation(WorkflowContext context, string url, EvacuateHostRequest
     /// <exception cref="Refusal">The host is not known to be free of guests.</exception>
     public async Task RunAsync()
     {
-        moves = new(context, url, request, await ChooseHostsAsync());
+        var target = await ChooseHostsAsync();
+        moves = new(context, url, request, target);
         if (await ClusterManager.StandbyCommandAsync(Source) is { } standby)
         {
             throw Refusal.Conflict("a cluster manager runs the guests, and would undo their moves. "
                 + $"Run '{standby}' and 'spm host maintenance {Shell.Word(Source)} on' instead.");
         }
         domains = await GuestMoves.DomainsWithAsync(context, Source);
+        List<string> answering = [];
         foreach (var domain in domains)
         {
-            await BeginMaintenanceAsync(domain);
+            if (await TryBeginMaintenanceAsync(domain))
+            {
+                answering.Add(domain);
+            }
+        }
+        // R65: a host that has withdrawn from one domain sends its guests through another.
+        if (answering is [var first, ..] && !answering.Contains(url))
+        {
+            (url, moves) = (first, new(context, first, request, target));
         }
         var isUp = silence is null || await Refusal.OrNullAsync(ListAsync) is not null;
         if (!isUp)
@@ -49,7 +59,8 @@ sealed class Evacuation(WorkflowContext context, string url, EvacuateHostRequest
         }
         if (silence is not null)
         {
-            context.Warn($"'{Source}' is not in maintenance, and only its registered guests are known: {silence}");
+            context.Warn(answering is [] ? $"'{Source}' is not in maintenance, and only its registered guests are known: {silence}"
+                : $"one domain of '{Source}' has not entered maintenance: {silence}");
         }
         var handled = isUp ? await MigrateAllAsync() : [];
         await StartRegisteredAsync(registered.Where(guest => !handled.Contains(guest.Uuid)));
@@ -109,7 +120,7 @@ sealed class Evacuation(WorkflowContext context, string url, EvacuateHostRequest
         && (await Domains.PoolHosts.AskAsync(context.Connect, url, [Source], node => node.StatusAsync()))[0].Failure is null;
 
     /// <summary>Also collects the guests that the domain knows on the source host.</summary>
-    async Task BeginMaintenanceAsync(string domain)
+    async Task<bool> TryBeginMaintenanceAsync(string domain)
     {
         await using var node = context.Connect(domain, ReplyTimeout);
         registered.AddRange((await node.DefinitionsAsync()).Where(guest => guest.Host == Source));
@@ -121,10 +132,12 @@ sealed class Evacuation(WorkflowContext context, string url, EvacuateHostRequest
             moves.Change(now => now with { WayBack = wayBack });
             await node.OnAsync(Source);
             watched.AddRange(await node.GuestsAsync());
+            return true;
         }
         catch (Refusal down) when (down.Code != RefusalCode.Denied)
         {
             silence = down.Message;
+            return false;
         }
     }
 

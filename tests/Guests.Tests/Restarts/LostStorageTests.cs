@@ -45,7 +45,7 @@ public sealed class LostStorageTests
         model.Home.HasLostStorage = true;
         model.Pass(620);
 
-        Assert.Matches("that would end guest 'db'.* 'spm host fence host2'", model.WhyDown());
+        Assert.Matches("that would end guest 'db'.* Repair its paths.* 'spm host fence host2'", model.WhyDown());
         model.Home.HasLostStorage = false;
         model.Pass(60);
         AssertUntouched(model);

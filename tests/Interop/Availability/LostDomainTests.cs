@@ -16,7 +16,7 @@ public sealed class LostDomainTests
         await rack.WitnessedAsync(home);
 
         home.HasNoPath = true;
-        await other.UntilAsync("""spm health | grep "would end guest 'db'.*spm host fence hosta" """);
+        await other.UntilAsync("""spm health | grep "would end guest 'db'.*Repair its paths.*spm host fence hosta" """);
         Assert.Equal(2, (await home.DoAsync("virsh list --name")).Split('\n').Length);
 
         Assert.Contains("has withdrawn", await other.DoAsync("spm host fence hosta --yes"));

@@ -55,7 +55,8 @@ sealed class HostFencing(
             }
             if (record.BootId == membership.Identity.BootId)
             {
-                throw Refusal.Conflict($"{host} is on the SPM's own machine. Move the role first with 'spm host handover'.");
+                throw Refusal.Conflict($"{host} is on the SPM's own machine. Move the role first with 'spm host handover'.")
+                    .Because(WithdrawReply.StorageWorks);
             }
             if (request.Withdraw is not null)
             {
