@@ -7,8 +7,11 @@ sealed record MigrationOrder(string Xml, HostReply Destination, MigrateGuestRequ
 /// <summary>Migrates this host's libvirt guests through the nodes' connections.</summary>
 interface IMigrationSource
 {
-    /// <summary>The reason of a failure that another destination might not have.</summary>
+    /// <summary>The reason of a failure that says nothing about the guest, because its destination is not in service.</summary>
     const string OfDestination = "DESTINATION_FAILED";
+
+    /// <summary>The reason of a refusal by libvirt, which another destination might not cause.</summary>
+    const string NotBegun = "MIGRATION_REFUSED";
 
     /// <param name="guest">A name or UUID.</param>
     /// <returns>The XML with which the guest runs here.</returns>

@@ -43,6 +43,7 @@ sealed class OutgoingDisks(AttachmentService disks)
         {
             throw Refusal.Conflict($"{own.User} is using it there, and is not being migrated. Stop or migrate that guest first.");
         }
+        await ReconnectAsync(own);
         await BitmapRoom.TryProvideAsync(host, [own.Volume]);
         using var held = await list.LockAsync(own.Disk);
         disks.Tasks.Exclusively(() =>
@@ -140,6 +141,21 @@ sealed class OutgoingDisks(AttachmentService disks)
     }
 
     static Refusal StaysHere => new(RefusalCode.Conflict, "the guest has stayed on the source host.") { Reason = Stays };
+
+    /// <summary>An idle guest has not reconnected since a restart of the node, and its flush at the switchover would fail.</summary>
+    async Task ReconnectAsync(Attachment own)
+    {
+        if (!own.IsLibvirt || !host.Active().Any(active => host.Volumes.AbsentUsersOf(Guid.Parse(active.Volume)) is not []))
+        {
+            return;
+        }
+        var all = await host.Volumes.ReadAsync();
+        var chain = SnapshotList.ChainOf(VolumeLookup.Find($"{own.Volume}", all), all);
+        if (chain.Any(volume => host.Volumes.AbsentUsersOf(volume.Uuid) is not []))
+        {
+            await (await new GuestSearch(host).NamedAsync(own.GuestName!)).ReconnectAsync(chain);
+        }
+    }
 
     void RefuseInTask(Attachment own)
     {

@@ -36,7 +36,8 @@ sealed class GuestMigrations(MigrationHost host) : IMigrationSource
         var running = LibvirtFiles.In(LibvirtFiles.RunningFolder(host.Folder.Root), "*.xml")
             .Find(one => one.Name == guest || Guid.TryParse(guest, out var uuid) && one.Uuid == uuid)
             ?? throw Refusal.NotFound(
-                $"no guest '{guest}' is registered, or running on '{Self}'. 'spm guest list --all' shows the guests.");
+                $"no guest '{guest}' is registered, or running on '{Self}'. For a guest without a record, run the command on its "
+                + "host, which 'spm guest list --all' shows.");
         RefuseBusy(running, (await host.UsesAsync(running.Uuid)).Uses);
         return $"{(await host.Live.Libvirt.CurrentAsync($"{running.Uuid}")).Root}";
     }
@@ -70,10 +71,11 @@ sealed class GuestMigrations(MigrationHost host) : IMigrationSource
     {
         var inPool = await host.Sources.ResolveAsync(guest);
         var written = guest.Disks.Where(disk => !disk.ReadOnly && disk.Layers is not []);
-        return written.All(disk => inPool.ContainsKey(disk.Target) && CacheOf(disk.Element) is "none" or "directsync")
+        return written.All(disk => inPool.ContainsKey(disk.Target) && IsUncached(disk))
             && !guest.Root.Elements("cpu").Elements("feature").Any(feature => (string?)feature.Attribute("name") == "invtsc");
 
-        static string? CacheOf(XElement disk) => (string?)disk.Element("driver")?.Attribute("cache");
+        static bool IsUncached(DomainDisk disk) =>
+            disk.Layers[0].Type == "network" || (string?)disk.Element.Element("driver")?.Attribute("cache") is "none" or "directsync";
     }
 
     void RefuseBusy(DomainXml guest, List<DiskUseReply> uses)

@@ -49,11 +49,15 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
     Refusal Explain(string failure, bool stays, bool isSettled)
     {
         var here = host.Live.Membership.Identity.Name;
+        if (!stays && isSettled && !settling.WasKilled && !isDestinationGone)
+        {
+            return Refusal.Conflict($"guest '{Name}' has stopped during its migration.");
+        }
         var outcome = (stays, isSettled) switch
         {
             (true, true) => $"It stays on '{here}'.",
-            (false, true) when !settling.WasKilled => "It is not running any more.",
-            (false, true) => $"Its copy on '{here}' was destroyed, because '{To}' may have written to its disks.",
+            (false, true) when settling.WasKilled =>
+                $"Its copy on '{here}' was destroyed, because '{To}' may have written to its disks.",
             _ => "The two hosts decide by themselves which one keeps it. 'spm guest list --all' shows where it runs.",
         };
         if (convergence.Verdict is { } verdict)
@@ -62,7 +66,15 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
         }
         var cause = isDestinationGone ? "that host has stopped answering" : failure;
         var refusal = Refusal.Conflict($"guest '{Name}' could not migrate to '{To}': {cause}. {outcome}");
-        return stays && isSettled && (isDestinationGone || !hasBegunCopy) ? refusal.Because(IMigrationSource.OfDestination) : refusal;
+        if (!stays || !isSettled)
+        {
+            return Refusal.Unknown(refusal.Message);
+        }
+        if (isDestinationGone || tunnelFailure is not null)
+        {
+            return refusal.Because(IMigrationSource.OfDestination);
+        }
+        return hasBegunCopy ? refusal : refusal.Because(IMigrationSource.NotBegun);
     }
 
     /// <summary>Returns when the tunnel has closed. libvirt may then still wait for a disk that only the settling can release.</summary>
@@ -77,7 +89,7 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
         }
         catch (Refusal refused)
         {
-            return Task.FromResult<string?>(refused.Message);
+            return Task.FromResult<string?>(tunnelFailure = refused.Message);
         }
         await using var tunnel = new SourceTunnel(destination, note.Migration.Id, settling);
         var connection = $"qemu+unix:///system?socket={tunnel.Listen(MigrationStreams.Libvirt)}";

@@ -100,6 +100,14 @@ sealed class RestartTarget(
                 return new(RestartOutcome.Needless, "the end of its run has just been saved");
             }
         }
+        if (!isLastHost && !request.OnlyChecks && MigrationNote.FindOpen(folder.Root, guest.Uuid) is { IsSource: false }
+            && RestartNote.IsWanted(guest, request.Run, request.Host)
+            && await sources.UseAsync(guest.Uuid) is { Writes: false, AreFiles: false })
+        {
+            // G13: a source that has failed never yields the disks.
+            host.Libvirt.TryKill(guest.Uuid, guest.Name);
+            return new(RestartOutcome.Declined, "it is ending the copy that a migration has left there");
+        }
         if (!RestartNote.IsWanted(guest, request.Run, request.Host) || runs.RunsFrom(guest) || await IsStartingAsync(guest))
         {
             return new(RestartOutcome.Needless, "it runs, or was stopped or unmarked");

@@ -68,17 +68,20 @@ sealed class RunningGuests(LiveHost host, DiskSources sources, GuestFit fit, Gue
         var expected = promises.Values.ToLookup(promise => promise.Host, promise => promise.Guest);
         var answers = await ManyHosts.AskAsync<HostReply, (HostReply Host, FitReply? Fit)>(asked, async other =>
             (other, await DestinationCheck.TryAskAsync(host, other, request with { Expected = [.. expected[other.HostId]] })), host.Clock);
+        var isInService = answers.Any(answer => answer.Fit is { IsInMaintenance: false, Load.HasLibvirt: true } ready
+            && !ready.Missing.Contains(GuestNeed.Libvirt.Text));
+        Refusal Obstacle(string text) => new(RefusalCode.Conflict, text) { Reason = isInService ? null : IMigrationSource.OfDestination };
         if (to is null)
         {
             (asked, var none) = DestinationCheck.Place(demand, answers);
             if (none is not null)
             {
-                throw Refusal.Conflict($"guest '{demand.Name}' cannot migrate, because {none}.");
+                throw Obstacle($"guest '{demand.Name}' cannot migrate, because {none}.");
             }
         }
         else if (DestinationCheck.ObstacleOf(demand, asked[0], answers[0].Fit) is var (why, remedy))
         {
-            throw Refusal.Conflict($"guest '{demand.Name}' cannot migrate to '{asked[0].Name}', because {why}. {remedy}.");
+            throw Obstacle($"guest '{demand.Name}' cannot migrate to '{asked[0].Name}', because {why}. {remedy}.");
         }
         promises[demand.Running.Uuid] = (Describe(demand.Running), asked[0].HostId, host.Clock.GetTimestamp());
         return asked;

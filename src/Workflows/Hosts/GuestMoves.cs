@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Http;
 using OvirtSpm.Coordination;
 using OvirtSpm.Guests.Restarts;
 using OvirtSpm.Workflows.Disks;
@@ -97,18 +98,34 @@ sealed class GuestMoves(WorkflowContext context, string url, HostGuestsRequest r
         {
             return await MigrateAsync(guest);
         }
-        catch (Refusal failed) when (request.RestartOthers && guest.Record is not null && failed.Code != RefusalCode.OutcomeUnknown)
+        catch (Refusal failed) when (request.RestartOthers && guest.Record is not null && IsOfGuest(failed))
         {
             context.Stop.ThrowIfCancellationRequested();
             return await TryRestartAsync(guest, failed);
         }
         catch (Refusal failed)
         {
-            return new(guest.Name, EvacuatedGuest.Left, failed.Message);
+            return await HasStoppedAsync(guest, failed) ? null : new(guest.Name, EvacuatedGuest.Left, failed.Message);
         }
         catch (WorkCancelledException) when (!context.Stop.IsCancellationRequested)
         {
             return new(guest.Name, EvacuatedGuest.Left, "its migration was cancelled.");
+        }
+    }
+
+    /// <summary>A shutdown does not help if a host or a node has failed.</summary>
+    static bool IsOfGuest(Refusal failed) => failed is { Code: RefusalCode.Conflict, Reason: not IMigrationSource.OfDestination };
+
+    /// <summary>After an unknown outcome, the guest may have crashed instead.</summary>
+    async Task<bool> HasStoppedAsync(LeavingGuest guest, Refusal failed)
+    {
+        try
+        {
+            return failed.Code != RefusalCode.OutcomeUnknown && !await RunsAtSourceAsync(guest);
+        }
+        catch (Refusal)
+        {
+            return false;
         }
     }
 
@@ -192,7 +209,7 @@ sealed class GuestMoves(WorkflowContext context, string url, HostGuestsRequest r
         {
             if (!await RunsAtSourceAsync(guest))
             {
-                return await FindElsewhereAsync(guest) ?? new(guest.Name, EvacuatedGuest.Left, obstacle.Message);
+                return await FindElsewhereAsync(guest);
             }
             context.Note($"shutting guest '{guest.Name}' down: {obstacle.Message}");
             await using var node = context.Connect(url);

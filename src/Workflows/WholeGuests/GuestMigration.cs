@@ -58,8 +58,8 @@ sealed class GuestMigration(WorkflowContext context, MigrateGuestRequest request
         }
         if (reply.Host != Own.Host)
         {
-            throw Refusal.Unavailable($"guest '{guest.Name}' cannot migrate, because the node of its host '{reply.Host}' does not answer, "
-                + "or the guest has just moved there. Start that node, and repeat the command.");
+            throw Refusal.Unavailable($"guest '{guest.Name}' cannot migrate, because the node of its host '{reply.Host}' does not answer. "
+                + "Start that node, and repeat the command. If that host has withdrawn from this domain, name another with --domain.");
         }
     }
 
@@ -84,7 +84,7 @@ sealed class GuestMigration(WorkflowContext context, MigrateGuestRequest request
                 await source.MigrateAsync(order, context.Progress, context.Progress.ReportWait, context.Stop);
                 return Conclude(targets[attempt].Name, isChanged: true);
             }
-            catch (Refusal failed) when (failed.Reason == IMigrationSource.OfDestination
+            catch (Refusal failed) when (failed.Reason is IMigrationSource.OfDestination or IMigrationSource.NotBegun
                 && attempt + 1 < Math.Min(targets.Count, MostAttempts))
             {
                 context.Warn(failed.Message);

@@ -29,7 +29,9 @@ public sealed class MigrationTests(ITestOutputHelper output)
         await a.RefusedAsync("spm guest migrate vm --timeout 2", "given up after 2 s", "It stays on 'hosta'");
         await guest.RunsOnAsync(a);
 
-        await a.DoAsync("virsh migrate-setspeed vm 1000; virsh suspend vm");
+        await a.DoAsync("virsh migrate-setspeed vm 1000; virsh suspend vm; kill -9 $(cat /run/node.pid); sleep 1; rack nodes");
+        await a.ReadyAsync();
+        // The paused guest has not reconnected to the new node.
         Assert.Equal("guest 'vm' has migrated to 'hostb'", await b.DoAsync("spm guest migrate vm"));
         await b.DoAsync("virsh domstate vm | grep paused; virsh resume vm");
         Assert.Equal("guest 'vm' already runs on 'hostb'", await a.DoAsync("spm guest migrate vm --to hostb"));

@@ -78,7 +78,7 @@ public sealed class PageGuestActionsTests(Chromium chromium) : IClassFixture<Chr
         await Expect(user.Row("web-vda")).ToContainTextAsync("in another domainnext");
         await user.ChooseAsync("guest web", "Delete");
         await user.Page.Locator("#ask-choice").SelectOptionAsync("delete");
-        await rack.A.DoAsync("spm disk create late 8M --domain next; spm guest attach web late");
+        await rack.B.DoAsync("spm disk create late 8M --domain next; spm guest attach web late");
         await user.ConfirmAsync("it also has disk 'late' by now", "web");
         await Expect(user.Row("late")).ToBeVisibleAsync();
         await user.ChooseAsync("guest web", "Delete");

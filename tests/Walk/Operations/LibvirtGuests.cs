@@ -41,8 +41,11 @@ static class LibvirtGuests
     {
         var powerCuts = host.PowerCuts;
         // libvirt takes a local directory for unshared storage.
-        var failed = Retry.Try(() => source.Host.Libvirt!.Virsh(
-            $"migrate --live --persistent --undefinesource --unsafe {source.Name} {host.Libvirt!.Uri} tcp://{host.Address}"));
+        void WithVirsh() => source.Host.Libvirt!.Virsh(
+            $"migrate --live --persistent --undefinesource --unsafe {source.Name} {host.Libvirt!.Uri} tcp://{host.Address}");
+        void WithNodes() => user.Spm($"guest migrate {source.Name} --to {host}", source.Host);
+        var usesNodes = source.Number % 2 == 1 && user.Pool.HasOption("guest migrate", "--timeout");
+        var failed = Retry.Try(usesNodes ? WithNodes : WithVirsh);
         if (failed is not null)
         {
             user.AwaitEndOfFailure();

@@ -92,6 +92,10 @@ sealed class EvacuatedPool : IGuestOperations, ICallers, IGuestDefinitions, IAsy
     {
         var guest = Find(request.Disk);
         await OnMigration(guest, context.Stop);
+        if (guest.Failure is { } failure)
+        {
+            throw failure;
+        }
         guest.Host = guest.CanMigrate ? ((MigrateGuestRequest)request).To : throw Refusal.Conflict("it has a PCI device.");
         context.Progress.Change(details => details with { Host = guest.Host });
         return null;
@@ -110,6 +114,8 @@ sealed class EvacuatedPool : IGuestOperations, ICallers, IGuestDefinitions, IAsy
     public sealed record Vm(string Name, bool IsRegistered = true, bool CanMigrate = true)
     {
         public Guid Uuid { get; } = Guid.NewGuid();
+
+        public Refusal? Failure { get; init; }
 
         public string? Host { get; set; } = "host2";
 

@@ -100,6 +100,17 @@ public sealed class EvacuationTests
     }
 
     [Fact]
+    public async Task No_guest_is_shut_down_for_a_fault_of_its_destination()
+    {
+        var failure = Refusal.Conflict("its libvirt is not running.").Because(Api.Http.IMigrationSource.OfDestination);
+        await using var pool = await EvacuatedPool.StartAsync(new Vm("web") { Failure = failure });
+
+        Assert.Contains("not moved from 'host2': web.", await pool.EvacuateAsync(restartOthers: true));
+
+        Assert.Equal((DefinitionReply.Running, "host2"), (pool.Guests[0].State, pool.Guests[0].Host));
+    }
+
+    [Fact]
     public async Task A_cancellation_ends_the_migrations_and_restarts_no_guest()
     {
         await using var pool = await EvacuatedPool.StartAsync(new("a"), new("b"), new("c"), new("d"));
