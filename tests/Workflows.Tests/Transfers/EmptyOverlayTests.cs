@@ -7,6 +7,7 @@ using OvirtSpm.VolumeOps.Images;
 namespace OvirtSpm.Workflows.Tests.Transfers;
 
 /// <summary>A pull into a new snapshot, as in the compaction of a stopped disk. QEMU creates the images and judges the result.</summary>
+[Trait("suite", "formats")]
 public sealed class EmptyOverlayTests : IExtentSpace, IDisposable
 {
     const int Bytes = 8 << 20;
