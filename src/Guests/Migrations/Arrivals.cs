@@ -154,6 +154,10 @@ sealed class Arrivals(MigrationHost host) : IMigrationArrivals
         {
             return false;
         }
+        if (state == CopyState.Paused && migration.Runs)
+        {
+            await host.Libvirt(migration.Guest).TryResumeAfterEarlyErrorAsync();
+        }
         if (migration.Autostart && host.IsDefined(migration))
         {
             await host.Live.Libvirt.SetAutostartAsync(migration.Guest, isOn: true);

@@ -11,7 +11,7 @@ static unsafe partial class LibvirtCalls
     public const int IoErrorEvent = 6, IoErrorPauses = 1;
     public const int Suspended = 3, Resumed = 4, Stopped = 5, Crashed = 8;
     public const int StateRunning = 1, StatePaused = 3, StateShutOff = 5, StateCrashed = 6;
-    public const int PausedUnknown = 0, PausedByWatchdog = 6, PausedByPanic = 10, PausedByApiError = 14;
+    public const int PausedUnknown = 0, PausedByUser = 1, PausedByWatchdog = 6, PausedByPanic = 10, PausedByApiError = 14;
     public const int PausedForMigration = 2, PausedOnError = 5, PausedStartingUp = 11, PausedPostCopy = 12, PausedPostCopyFailed = 13;
     public const int NoDomain = 42, OperationUnsupported = 84;
     public const int DiskNoSpace = 2, PullJob = 1, CommitJob = 3, MigrationOut = 5;

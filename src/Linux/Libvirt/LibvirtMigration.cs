@@ -71,6 +71,14 @@ sealed class LibvirtMigration(Guid guest, TimeProvider clock) : IMigratingGuest
 
     public Task TryResumeAsync() => TryAsync(domain => domain.Resume());
 
+    public Task TryResumeAfterEarlyErrorAsync() => TryAsync(domain =>
+    {
+        if (domain.State() == (StatePaused, PausedByUser) && domain.DiskErrors(disks: 1).Count > 0)
+        {
+            domain.Resume();
+        }
+    });
+
     /// <summary>The callers look at the guest again afterwards.</summary>
     async Task TryAsync(Action<LibvirtDomain> call)
     {

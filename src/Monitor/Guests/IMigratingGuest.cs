@@ -44,4 +44,10 @@ public interface IMigratingGuest
     Task TryAbortAsync();
 
     Task TryResumeAsync();
+
+    /// <summary>
+    /// If a disk fails or is full just after the arrival, libvirt takes the pause for the user's, which nothing would end. After a resume,
+    /// the next pause has the right reason.
+    /// </summary>
+    Task TryResumeAfterEarlyErrorAsync();
 }
