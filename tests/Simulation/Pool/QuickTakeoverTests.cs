@@ -7,6 +7,9 @@ namespace OvirtSpm.Simulation.Pool;
 /// <summary>Failover at the default timeouts, on the simulation's clock.</summary>
 public sealed class QuickTakeoverTests
 {
+    /// <summary>The takeover, the proof of death, and the two polls that commit the proof and end the term.</summary>
+    static readonly TimeSpan InterimLimit = Seconds(6 + 140 + 1);
+
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, Sweep.Count(sample: 1, whole: 10)).Select(seed => (ulong)seed)];
 
     [Theory]
@@ -48,7 +51,7 @@ public sealed class QuickTakeoverTests
         // A move takes "the volume is gone" as final, which an interim SPM cannot know.
         var departure = Assert.Throws<Refusal>(() => world.Leader.Pool!.Has(new DepartureRequest("gone", Guid.Empty, "move")));
         Assert.Contains("interim", departure.Message, StringComparison.Ordinal);
-        world.RunUntil(IsFull, Seconds(146) - (world.Scheduler.Now - diedAt), "a full term");
+        world.RunUntil(IsFull, InterimLimit - (world.Scheduler.Now - diedAt), "a full term");
         Assert.True(world.Scheduler.Now - diedAt > world.Timing.HostDead - Seconds(1));
     }
 
@@ -60,7 +63,7 @@ public sealed class QuickTakeoverTests
         spm.Reset();
         Serves(world, within: 6);
         Assert.Equal((spm.Id, former), (world.Leader!.LeadingTerm!.Fence.Deposed, AnnouncedEpoch()));
-        world.RunUntil(IsFull, Seconds(146), "a full term");
+        world.RunUntil(IsFull, InterimLimit, "a full term");
         Assert.Equal(world.Leader!.LeadingTerm!.Fence.Epoch, AnnouncedEpoch());
 
         ulong AnnouncedEpoch()
