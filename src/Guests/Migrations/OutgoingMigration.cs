@@ -38,7 +38,8 @@ sealed class OutgoingMigration(MigrationHost host, MigrationOrder order, Migrati
         {
             return;
         }
-        var stays = host.HasQemu(note.Migration);
+        // After a kill, a QEMU would be that of a restart.
+        var stays = !settling.WasKilled && host.HasQemu(note.Migration);
         if (stays)
         {
             stop.ThrowIfCancellationRequested();
