@@ -172,8 +172,8 @@ public sealed class PageTests(Chromium chromium) : IClassFixture<Chromium>
         var page = await chromium.OpenAsync(served.Url);
         var button = page.GetByRole(AriaRole.Button, new() { Name = "Make SPM: hostb" });
         await Expect(button).ToBeVisibleAsync();
-        // The search field, the link to the guests, and that to the hosts. Then the two buttons of the first host.
-        foreach (var key in "Tab Tab Tab Enter Tab Tab Tab".Split(' '))
+        // The search field, the link to the guests, and that to the hosts. Then the three buttons of the first host.
+        foreach (var key in "Tab Tab Tab Enter Tab Tab Tab Tab".Split(' '))
         {
             await page.Keyboard.PressAsync(key);
         }
