@@ -55,6 +55,8 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
             # libvirt clears the environment of its hooks.
             [ -z "$DOTNET_ROOT" ] || { mkdir -p /etc/dotnet; rm -f /etc/dotnet/install_location*; }
             [ -z "$DOTNET_ROOT" ] || echo "$DOTNET_ROOT" >/etc/dotnet/install_location
+            # libvirt counts the users of a local file only among daemons that agree on the boot time, which it otherwise estimates.
+            echo '[2] [00000] [~~  ] [reboot  ] [~   ] [    ] [0.0.0.0] [2020-01-01T00:00:00,000000+00:00]' | utmpdump -r >/run/utmp
             getent passwd libvirt-qemu >/dev/null || useradd --system --user-group libvirt-qemu
             printf '%s\n' 'cgroup_controllers = [ ]' 'stdio_handler = "file"' 'security_driver = "none"' >/etc/libvirt/qemu.conf
             printf '%s\n' 'auth_unix_rw = "none"' 'auth_tcp = "none"' 'listen_tls = 0' 'listen_tcp = 1' \
