@@ -9,11 +9,20 @@ public sealed class NfsPoolTests
         [UserModeLinux.Script("boot.sh"), directory, UserModeLinux.Script("nfs-pool.sh"), Path.Combine(AppContext.BaseDirectory, "spm")]);
 
     [Fact(Explicit = true)]
-    public void A_marked_guest_outlives_a_follower_and_then_the_SPM_and_its_stale_QEMU_is_destroyed()
+    public void A_marked_guest_outlives_a_follower_and_then_the_SPM_and_its_stale_QEMU_is_destroyed() => RunOnRack("nfs-restart.sh");
+
+    [Theory(Explicit = true)]
+    [InlineData("prepare")]
+    [InlineData("copy")]
+    [InlineData("switchover")]
+    [InlineData("written")]
+    public void G13_one_host_runs_the_guest_after_each_failure_of_a_migration(string phase) => RunOnRack("nfs-migration.sh", phase);
+
+    static void RunOnRack(string script, params string[] options)
     {
         Assert.SkipUnless(File.Exists("/usr/sbin/libvirtd") && File.Exists("/usr/bin/swtpm_setup"), "libvirt and swtpm run the guest");
-        string[] arguments = [Path.Combine(AppContext.BaseDirectory, "spm"), Clone.At("tests/Interop/Availability/rack.sh")];
+        string[] arguments = [Path.Combine(AppContext.BaseDirectory, "spm"), Clone.At("tests/Interop/Availability/rack.sh"), .. options];
 
-        UserModeLinux.Run(directory => [UserModeLinux.Script("boot.sh"), directory, UserModeLinux.Script("nfs-restart.sh"), .. arguments]);
+        UserModeLinux.Run(directory => [UserModeLinux.Script("boot.sh"), directory, UserModeLinux.Script(script), .. arguments]);
     }
 }

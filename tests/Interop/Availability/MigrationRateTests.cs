@@ -24,7 +24,7 @@ public sealed class MigrationRateTests(ITestOutputHelper output)
         await using var rack = await Rack.StartAsync(agent: null, "--io-timeout 10 --watchdog-timeout 0");
         var guest = await CountingGuest.CreateAsync(rack, then: $"""
             virsh setmaxmem vm {GuestMiB}M --config; virsh setmem vm {GuestMiB}M --config; spm guest register vm; virsh start vm
-            {HeldMigration.Fill(GuestMiB, RandomMiB)}
+            rack fill_memory {GuestMiB} {RandomMiB}
             ssh-keygen -q -t ed25519 -N '' -f $RACK/key
             """);
         await Task.WhenAll(rack.A.DoAsync(Sshd), rack.B.DoAsync(Sshd));

@@ -66,7 +66,7 @@ public sealed class MigrationTests(ITestOutputHelper output)
 
     static async Task<CountingGuest> CreateGuestAsync(Rack rack)
     {
-        var guest = await CountingGuest.CreateAsync(rack, then: $"{AddMonitor}\nspm guest register vm --restart on; virsh start vm");
+        var guest = await CountingGuest.CreateAsync(rack, then: "rack add_monitor; spm guest register vm --restart on; virsh start vm");
         await guest.RunsOnAsync(rack.A);
         return guest;
     }

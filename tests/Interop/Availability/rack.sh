@@ -158,6 +158,23 @@ ready() {
     done
 }
 
+# fill_memory GUEST_MIB RANDOM_MIB : fills the memory of the guest 'vm' above its first megabytes with random bytes.
+fill_memory() {
+    local pid start end
+    pid=$(cat /run/libvirt/qemu/vm.pid)
+    while IFS='- ' read -r start end _; do ((16#$end - 16#$start != $1 << 20)) || break; done <"/proc/$pid/maps"
+    dd if=/dev/urandom of="/proc/$pid/mem" bs=1M count="$2" seek=$((16#$start + (4 << 20))) oflag=seek_bytes iflag=fullblock \
+        conv=notrunc status=none
+}
+
+# Gives the guest 'vm' a second monitor, through which it can be resumed without libvirt.
+add_monitor() {
+    local monitor='<commandline xmlns="http://libvirt.org/schemas/domain/qemu/1.0">'
+    monitor+='<arg value="-monitor"/><arg value="tcp:127.0.0.1:4444,server=on,wait=off"/></commandline>'
+    virsh dumpxml vm | sed "s|</domain>|$monitor&|" | virsh define /dev/stdin
+}
+ask_monitor() { exec 3<>/dev/tcp/127.0.0.1/4444; printf '%s\n' "$*" 'info status' >&3; sed '/^VM status/q' <&3; }
+
 install_host() {
     mkdir -p "$RACK/$1"; cd "$RACK/$1"
     mkdir -p etc/{libvirt/hooks/qemu.d,spm/fence,corosync} lib/{spm,corosync,pacemaker/{cib,pengine,cores,blackbox}} \
