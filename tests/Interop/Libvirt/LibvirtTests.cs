@@ -21,16 +21,14 @@ public sealed class LibvirtTests
         await a.KillAsync("libvirtd", "TERM");
         await a.StartLibvirtAsync();
         await a.WatchesAsync();
+        Assert.DoesNotContain("custom-monitor", await a.DoAsync("cat /var/log/libvirt/qemu/vm.log"));
 
         await a.DoAsync(pool.Migrate(b, "--persistent"));
         await pool.WritesOnAsync(b);
         await pool.ActiveOnlyOnAsync(b);
         await b.WatchesAsync();
         Assert.Empty(await a.GetAsync<GuestReply[]>("guests"));
-        foreach (var host in new[] { a, b })
-        {
-            Assert.DoesNotContain("custom-monitor", await host.DoAsync("cat /var/log/libvirt/qemu/vm.log"));
-        }
+        Assert.DoesNotContain("custom-monitor", await b.DoAsync("cat /var/log/libvirt/qemu/vm.log"));
         await a.RefusedAsync("virsh start vm", "is active on", "hostb", "guest 'vm' is using it");
 
         if (kind == "file")
