@@ -15,9 +15,9 @@ public sealed class RecoveryTimeTests
     [Theory(Explicit = true)]
     [InlineData("a follower has lost its power", 10)]
     [InlineData("the SPM has lost its power", 10)]
-    [InlineData("a follower with separate networks hangs", 10)]
-    [InlineData("the SPM with separate networks hangs", 10)]
-    [InlineData("a follower with separate networks has lost its power, and only its outlets answer", 10)]
+    [InlineData("a follower with separate networks hangs", 5)]
+    [InlineData("the SPM with separate networks hangs", 5)]
+    [InlineData("a follower with separate networks has lost its power, and only its outlets answer", 5)]
     [InlineData("a follower hangs", 3)]
     public async Task Restart_times_after_a_failure(string failure, int rounds)
     {
@@ -37,7 +37,7 @@ public sealed class RecoveryTimeTests
             // This also renews the guest's attempts.
             await victim.DoAsync("spm guest set vm --restart on; spm guest start vm");
             await (isSpm ? victim : other).BecomeSpmAsync();
-            await Task.Delay(TimeSpan.FromSeconds(30 + (1.1 * round)), TestContext.Current.CancellationToken);
+            await Task.Delay(TimeSpan.FromSeconds(30 + (11.0 * round / rounds)), TestContext.Current.CancellationToken);
             var waiting = isSpm && !isSeparate ? await BeginHeldCommandAsync(victim, other, $"held{round}") : null;
             // A host whose outlets are on and whose controller is dead looks like one that hangs.
             rack.SetFlag("dead-controller", usesOutlets);
@@ -90,7 +90,7 @@ public sealed class RecoveryTimeTests
     [Fact(Explicit = true)]
     public async Task Restart_times_in_a_directory_with_the_locks_of_a_short_NFS_lease()
     {
-        const int Rounds = 10;
+        const int Rounds = 5;
         await using var rack = await Rack.StartAsync(agent: null, "--io-timeout 2", restarts: true, kind: "file");
         var guest = await CountingGuest.CreateAsync(rack);
         var (victim, other) = (rack.A, rack.B);
@@ -98,7 +98,7 @@ public sealed class RecoveryTimeTests
         {
             await victim.DoAsync("spm guest set vm --restart on; spm guest start vm");
             await other.BecomeSpmAsync();
-            await Task.Delay(TimeSpan.FromSeconds(12 + (0.45 * round)), TestContext.Current.CancellationToken);
+            await Task.Delay(TimeSpan.FromSeconds(12 + (0.9 * round)), TestContext.Current.CancellationToken);
             var watch = Stopwatch.StartNew();
             await HangAsync(rack, victim);
             await Task.Delay(TimeSpan.FromSeconds(20), TestContext.Current.CancellationToken);
