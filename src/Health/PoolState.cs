@@ -54,7 +54,11 @@ sealed record PoolState(HostReport Own, IReadOnlyList<HostReply> Hosts, IReadOnl
 
     /// <summary>Other hosts accept this node only after their next renewal. Until then, their silence proves nothing.</summary>
     bool IsNewcomer =>
-        ConditionOf(Own.Status) == HostCondition.Restarting || Own.Status.JoinedSeconds < (2 * Own.Status.IoTimeoutSeconds) + 5;
+        ConditionOf(Own.Status) == HostCondition.Restarting || Own.Status.JoinedSeconds < (2 * Own.Status.IoTimeoutSeconds) + 5
+        || IsAdoptingVolumes;
+
+    /// <summary>This node holds its host id, but has not finished its first join.</summary>
+    bool IsAdoptingVolumes => Own.Status is { LeaseMarginSeconds: > 0, RestartingSeconds: not null, JoinedSeconds: null };
 
     /// <summary>Until a joining host has written its record, it is listed by the name of its lease, which ends with a hash.</summary>
     public string NameOf(HostReply host)

@@ -257,6 +257,18 @@ public sealed class ProblemListTests
     }
 
     [Fact]
+    public async Task A_node_that_still_adopts_its_volumes_does_not_call_a_silent_host_unreachable()
+    {
+        var seen = pool.SeenFrom(2);
+        var (own, hosts) = (seen.Own(), await seen.HostsAsync());
+        var status = own.Status with { RestartingSeconds = 17, JoinedSeconds = null };
+        var answers = new Dictionary<int, HostAnswer> { [1] = new(null, "the connection was closed") };
+        var state = new PoolState(own with { Status = status }, hosts, answers, pool.Now);
+
+        Assert.Equal(HostCondition.Unknown, state.ConditionOf(hosts.Single(host => host.HostId == 1)));
+    }
+
+    [Fact]
     public void A_starting_node_that_lists_no_hosts_yet_does_not_say_that_all_is_well()
     {
         (pool[2].Margin, pool[2].RestartingSeconds) = (0, 1);
