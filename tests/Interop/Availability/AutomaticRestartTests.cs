@@ -63,6 +63,8 @@ public sealed class AutomaticRestartTests
         var guest = await CountingGuest.CreateAsync(rack, loader: CountingGuest.SeaBios, then: MarkAndStart("vm"));
         await guest.RunsOnAsync(rack.A);
         await rack.A.DoAsync(next is null ? "true" : "spm volume create data --size 8M --domain next; spm guest attach vm data");
+        // A new SPM has no proof yet, and may have the agent switch off a host that is already off (H3).
+        await rack.B.DoAsync(next is null ? "true" : "spm host handover --to hostb --domain next");
         rack.SetFlag("hosta/broken");
         await (kind == "block" ? rack.WitnessedAsync(rack.A) : Task.CompletedTask);
 
