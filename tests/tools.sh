@@ -28,6 +28,8 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [corosync]=corosync [pacemakerd]='pacemaker resource-agents' [crm_mon]=pacemaker-cli-utils [chattr]=e2fsprogs
     [swtpm_setup]='swtpm-tools ovmf' [sshd]=openssh-server [crm]=crmsh
     [fence_ipmilan]=fence-agents [ipmitool]=ipmitool [ipmi_sim]=openipmi [parted]=parted [cryptsetup]=cryptsetup-bin)
+# Debian 12 has these drivers in the daemon's package.
+grep -qs '^12' /etc/debian_version || package_of[libvirtd]+=' libvirt-daemon-driver-storage libvirt-daemon-driver-secret'
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
