@@ -31,7 +31,8 @@ fail_over() {
 }
 
 start_rack
-start_guest
+start_guest "<loader readonly='yes' type='pflash'>/usr/share/seabios/bios-256k.bin</loader>
+    <nvram template='/usr/share/OVMF/OVMF_VARS.fd'/>" "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>"
 fail_over hosta hostb following
 fail_over hostb hosta leading
 verify hosta 5
