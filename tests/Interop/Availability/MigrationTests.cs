@@ -6,7 +6,7 @@ namespace OvirtSpm.Interop.Availability;
 [Trait("suite", "libvirt")]
 public sealed class MigrationTests(ITestOutputHelper output)
 {
-    const string HasQemu = "kill -0 $(cat /run/libvirt/qemu/vm.pid)";
+    const string HasQemu = "kill -0 $(cat /run/libvirt/qemu/vm.pid)", Dropped = "shutting down, reason=destroyed";
 
     /// <summary>No migration is open, and none has left a socket.</summary>
     const string IsSettled = """! ls -d /run/spm/migration-* && ! grep -s '"isSettled":false' /run/libvirt/spm/*.migration""";
@@ -37,8 +37,7 @@ public sealed class MigrationTests(ITestOutputHelper output)
         Assert.Equal("guest 'vm' already runs on 'hostb'", await a.DoAsync("spm guest migrate vm --to hostb"));
 
         Assert.Same(b, await InterruptAsync(rack, guest, b, Switchover, "libvirtd", isSource: false));
-        Assert.Same(a, await InterruptAsync(rack, guest, b, Written, "libvirtd", isSource: true));
-        await guest.VerifyAsync(a, stops: 0);
+        await guest.VerifyAsync(await InterruptAsync(rack, guest, b, Written, "libvirtd", isSource: true), stops: 1);
     }
 
     [Theory(Explicit = true)]
@@ -91,7 +90,7 @@ public sealed class MigrationTests(ITestOutputHelper output)
     {
         var to = from == rack.A ? rack.B : rack.A;
         var (failing, other) = isSource ? (from, to) : (to, from);
-        var starts = await CountStartsAsync(rack);
+        var (starts, drops) = (CountStarts(rack), CountLines(rack, to, Dropped));
         var held = new HeldMigration(from, to, guest);
         await held.BeginAsync(phase);
 
@@ -111,9 +110,11 @@ public sealed class MigrationTests(ITestOutputHelper output)
         await host.UntilAsync($"spm guest list --all | grep -E '^vm +running +{host.Name}'; spm guest set vm --restart on");
         // This renews the guest's attempts.
         await host.DoAsync("spm guest start vm");
-        var hasRestarted = await CountStartsAsync(rack) > starts;
-        // Only the loss of a host, or of the libvirt that had yet to accept the guest, may cost the guest its memory.
-        Assert.True(!hasRestarted || victim == "host" || phase == Written && !isSource, "the guest was restarted");
+        var hasRestarted = CountStarts(rack) > starts;
+        // Only the loss of a host may cost the guest its memory, or that of a libvirt that had yet to accept the guest. One that was
+        // frozen may also drop the unread request to do so.
+        var isUnaccepted = phase == Written && (!isSource || CountLines(rack, to, Dropped) > drops);
+        Assert.True(!hasRestarted || victim == "host" || isUnaccepted, "the guest was restarted");
         Assert.True(hasRestarted || phase != Written || host == to, "the source has continued with stale memory");
         Assert.True(!hasRestarted || isSource || phase == Written, "the source has lost a guest that it still had");
         return host;
@@ -137,16 +138,12 @@ public sealed class MigrationTests(ITestOutputHelper output)
     }
 
     /// <summary>A QEMU that receives a migration has the argument <c>-incoming</c>.</summary>
-    static async Task<int> CountStartsAsync(Rack rack)
+    static int CountStarts(Rack rack) =>
+        new[] { rack.A, rack.B }.Sum(host => CountLines(rack, host, "starting up libvirt") - CountLines(rack, host, "-incoming defer"));
+
+    static int CountLines(Rack rack, RackHost host, string text)
     {
-        var starts = 0;
-        var logs = new[] { rack.A, rack.B }.Select(host => $"{rack.Folder}/{host.Name}/log/libvirt/qemu/vm.log");
-        foreach (var log in logs.Where(File.Exists))
-        {
-            var lines = await File.ReadAllLinesAsync(log);
-            starts += lines.Count(line => line.Contains("starting up libvirt", StringComparison.Ordinal))
-                - lines.Count(line => line.StartsWith("-incoming", StringComparison.Ordinal));
-        }
-        return starts;
+        var log = $"{rack.Folder}/{host.Name}/log/libvirt/qemu/vm.log";
+        return File.Exists(log) ? File.ReadLines(log).Count(line => line.Contains(text, StringComparison.Ordinal)) : 0;
     }
 }

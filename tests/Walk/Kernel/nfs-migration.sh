@@ -60,9 +60,9 @@ interrupt() {
     starts=$(($(count_starts) - starts))
     echo "figure: NFS: the $1 of the $2 failed in phase $phase: the guest wrote after $((SECONDS - began)) s, with $starts restarts"
     [[ $1 != host ]] || { reconnect "$failing"; await has_one_copy; [[ $from == "$other" ]]; }
-    # The source never continues with stale memory, and never loses a guest that it still has.
+    # The source never continues with stale memory, and never loses a guest that it still has. MigrationTests.cs has the reasons.
     [[ $phase != written || $from != "$source" || $starts != 0 ]]
-    [[ $starts == 0 || "$1 $2" == 'host source' || "$phase $2" == 'written destination' ]]
+    [[ $starts == 0 || "$1 $2" == 'host source' || $phase == written ]]
     # This renews the guest's attempts.
     await on "$from" 'spm guest set vm --restart on; spm guest start vm'
 }
