@@ -81,6 +81,11 @@ sealed class IncomingDisks(AttachmentService disks)
     async Task TakeOverAsync(List<Attachment> incoming)
     {
         disks.RefuseUnready(needsHostId: true);
+        if (incoming.Exists(one => host.Find(one.Volume) is null && !host.Volumes.IsPostponed(one.Volume)))
+        {
+            await disks.LoseAsync(incoming, "a disk was cut off before the guest had arrived");
+            return;
+        }
         var generation = host.Membership.Generation;
         var waiting = incoming.FindAll(one =>
             host.Find(one.Volume) is not { ReadOnly: false } && granted.GetValueOrDefault(one.Start) != generation);
