@@ -18,17 +18,25 @@ sealed class QemuAccess(string? guestGroup)
         }
     }
 
-    public void AdmitToFile(string path) => Admit(path, isFile: true);
+    /// <summary>Another host's libvirt gives a shared file back to root when its own copy of the guest ends.</summary>
+    public void AdmitAgainToFile(string path) => TryAdmit(group => group.AdmitToFileOfRoot(path));
 
     public void Admit(DiskLayer layer)
     {
         if (!layer.IsDevice)
         {
-            Admit(layer.Path, layer.IsFile);
+            TryAdmit(group =>
+            {
+                group.AdmitTo(layer.Path);
+                if (!layer.IsFile)
+                {
+                    group.AdmitThrough(Path.GetDirectoryName(layer.Path)!);
+                }
+            });
         }
     }
 
-    void Admit(string path, bool isFile)
+    void TryAdmit(Action<SocketGroup> admit)
     {
         if (GroupName is not { } known)
         {
@@ -36,12 +44,7 @@ sealed class QemuAccess(string? guestGroup)
         }
         try
         {
-            var group = new SocketGroup(known, "--guest-group");
-            group.AdmitTo(path);
-            if (!isFile)
-            {
-                group.AdmitThrough(Path.GetDirectoryName(path)!);
-            }
+            admit(new SocketGroup(known, "--guest-group"));
         }
         catch (UnauthorizedAccessException)
         {

@@ -77,7 +77,7 @@ sealed class GuestFollower(
         if (last?.Followed is { } followed && !unsettled.Contains(guest) && state.IsLike(followed))
         {
             // This poll may be seconds old. It must not undo what the hook has recorded since about the guest's stop.
-            var admitting = RestAfterAsync(AdmitAsync(state), TimeSpan.Zero, ending);
+            var admitting = RestAfterAsync(AdmitAgainAsync(state), TimeSpan.Zero, ending);
             return last with { Running = admitting, Files = state.Files, Previous = last.Outcome };
         }
         var following = FollowPollAsync(guest, state);
@@ -85,20 +85,6 @@ sealed class GuestFollower(
         {
             Following = following, Followed = state, BeganAt = host.Clock.GetTimestamp(),
         };
-    }
-
-    /// <summary>A failure belongs to this guest's check, and not to the round.</summary>
-    Task AdmitAsync(GuestState state)
-    {
-        try
-        {
-            AdmitAgain(state.Files);
-            return Task.CompletedTask;
-        }
-        catch (Exception failed)
-        {
-            return Task.FromException(failed);
-        }
     }
 
     async Task RestAfterAsync(Task step, TimeSpan rest, CancellationToken ending)
@@ -144,7 +130,7 @@ sealed class GuestFollower(
         stop.ForgetStarting(guest);
         disks.List.Update(disks.List.All.FindAll(one => one.Guest == guest), one => AsPolled(one, state));
         var open = VolumesAt(state.Files);
-        AdmitAgain(state.Files);
+        await AdmitAgainAsync(state);
         var own = disks.List.All.FindAll(one => one.Guest == guest);
         var marking = own.Find(IsCurrentWriter) is { } writer
             ? saved.MarkAsync(LibvirtAddress.DomainOf(guest)!.Value, () => stop.HasExited(writer)) : Task.CompletedTask;
@@ -179,14 +165,22 @@ sealed class GuestFollower(
 
     HashSet<Guid> VolumesAt(IEnumerable<string> files) => [.. files.Select(host.VolumeAt).OfType<Guid>()];
 
-    /// <summary>A restarted node has created new sockets.</summary>
-    void AdmitAgain(IEnumerable<string> files)
+    /// <summary>A restarted node has created new sockets. An NFS server also refuses requests to a file that is already open.</summary>
+    async Task AdmitAgainAsync(GuestState state)
     {
-        foreach (var socket in files.Where(file => file.EndsWith(".sock", StringComparison.Ordinal)))
+        foreach (var socket in state.Files.Where(file => file.EndsWith(".sock", StringComparison.Ordinal)))
         {
             if (host.VolumeAt(socket) is { } volume)
             {
                 host.QemuAccess.Admit(new DiskLayer(volume, socket, IsDevice: false, IsRaw: false, ReadOnly: false));
+            }
+        }
+        foreach (var file in state.Files.Where(_ => disks.IsFile && state.RunStatus == "io-error"))
+        {
+            if (host.VolumeAt(file) is { } volume && host.Find(volume) is { ReadOnly: false })
+            {
+                // The share may hang.
+                await Task.Run(() => host.QemuAccess.AdmitAgainToFile(file));
             }
         }
     }

@@ -98,7 +98,7 @@ sealed class SourceSettling(MigrationHost host, MigrationNote note)
     {
         foreach (var path in note.Files)
         {
-            host.Live.QemuAccess.AdmitToFile(path);
+            host.Live.QemuAccess.AdmitAgainToFile(path);
         }
     }
 

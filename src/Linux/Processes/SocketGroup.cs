@@ -17,6 +17,17 @@ sealed class SocketGroup(string name, string option)
         File.SetUnixFileMode(socket, ForGroup);
     }
 
+    /// <summary>Leaves a file alone unless root is both its owner and its group, because someone may depend on another.</summary>
+    public unsafe void AdmitToFileOfRoot(string path)
+    {
+        FileStatus status;
+        if (Libc.statx(Libc.AT_FDCWD, path, Libc.AT_STATX_FORCE_SYNC, Libc.STATX_BASIC_STATS, &status) == 0
+            && status is { User: 0, Group: 0 })
+        {
+            AdmitTo(path);
+        }
+    }
+
     /// <summary>Lets the group traverse a directory, without granting permission to list it.</summary>
     public void AdmitThrough(string directory)
     {

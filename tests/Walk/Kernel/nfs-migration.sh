@@ -59,7 +59,7 @@ interrupt() {
     await has_written "$from" $(($(writes_on "$from") + 1))
     starts=$(($(count_starts) - starts))
     echo "figure: NFS: the $1 of the $2 failed in phase $phase: the guest wrote after $((SECONDS - began)) s, with $starts restarts"
-    [[ $1 != host ]] || { reconnect "$failing"; await has_one_copy; [[ $from == "$other" ]]; }
+    [[ $1 != host ]] || { reconnect "$failing" "$other"; await has_one_copy; [[ $from == "$other" ]]; }
     # The source never continues with stale memory, and never loses a guest that it still has. MigrationTests.cs has the reasons.
     [[ $phase != written || $from != "$source" || $starts != 0 ]]
     [[ $starts == 0 || "$1 $2" == 'host source' || $phase == written ]]

@@ -58,12 +58,14 @@ writes_on() { stat -c %s "$RACK/$1/guest/vm" 2>/dev/null || echo 0; }
 
 has_written() { (($(writes_on "$1") > $2)); }
 
-# reconnect HOST : a node that has lost its locks exits, and systemd would start it again.
+# reconnect HOST SURVIVOR : a node that has lost its locks exits, and systemd would start it again.
 reconnect() {
     "$rack" cable "$1" up
-    await on "$1" "test ! -e /proc/$(on "$1" 'cat /run/node.pid')/exe"
-    on "$1" 'rack nodes'
-    await on "$1" 'rack ready; ! virsh list --name | grep vm'
+    # shellcheck disable=SC2016 # the host expands it
+    await on "$1" 'test -e "/proc/$(cat /run/node.pid)/exe" || rack nodes; rack ready; ! virsh list --name | grep vm'
+    # libvirt has given the disk's file back to root.
+    sleep 10
+    await has_written "$2" $(($(writes_on "$2") + 1))
 }
 
 # verify HOST STOPS : the disk has every acknowledged write. Each stop may have come between a write and its dot.

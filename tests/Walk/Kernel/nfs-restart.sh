@@ -27,7 +27,7 @@ fail_over() {
     [[ $(<"$RACK/$2/guest/vm.initial") == "$firmware" ]]
 
     on "$1" 'virsh list --name | grep -qx vm'
-    reconnect "$1"
+    reconnect "$1" "$2"
 }
 
 start_rack
