@@ -68,7 +68,7 @@ interrupt() {
 }
 
 start_rack
-start_guest
+start_guest '' ''
 for victim in node libvirtd host; do
     interrupt $victim destination
     interrupt $victim source

@@ -39,16 +39,16 @@ start_rack() {
     done
 }
 
-# start_guest [OS_XML DEVICES_XML]
+# start_guest OS_XML DEVICES_XML
 # The guest is that of CountingGuest.cs: it increments a counter in sector 1, and prints a dot for each acknowledged write.
 start_guest() {
     local code=31c08ed88ec08ed0bc0070fbb80102bb0080b90200ba8000cd13721266ff060080b80103cd137206b02ebaf803eef4f4f4f4ebd8
     perl -e 'print pack "a510 H4", pack("H*", shift), "55aa"' $code >"$RACK/boot.raw"
     truncate -s 8M "$RACK/boot.raw"
     on hosta "spm volume import $RACK/boot.raw --format raw --alias disk; virsh define /dev/stdin" <<-END
-	<domain type='qemu'><name>vm</name><memory unit='MiB'>32</memory><features><acpi/></features><os><type machine='pc'>hvm</type>${1:-}</os>
+	<domain type='qemu'><name>vm</name><memory unit='MiB'>32</memory><features><acpi/></features><os><type machine='pc'>hvm</type>$1</os>
 	<devices><controller type='usb' model='none'/><serial type='file'><source path='/run/guest/vm' append='on'/></serial>
-	${2:-}</devices></domain>
+	$2</devices></domain>
 	END
     on hosta 'rack add_monitor; spm guest attach vm disk; spm guest register vm --restart on; virsh start vm'
     await has_written hosta 1
