@@ -155,7 +155,7 @@ start_job() {
     local -x DOTNET_TC_CallCountThreshold=800 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
     local -x DOTNET_EnableWriteXorExecute=0 DOTNET_EnableDiagnostics=0
     # Their precompiled code is fast enough, and counting calls to compile it again would cost a seventh of the suites' CPU time.
-    if [[ $suite != default && $explicit == off ]] && among "${1#*.}" Interop Local.Tests SanlockInterop Walk; then
+    if [[ $suite != default && $explicit == off ]] && among "${1#*.}" EndToEnd Local.Tests SanlockCompatibility Walk; then
         local -x DOTNET_TC_CallCounting=0
     fi
     # OpenSSL would parse all of the system's CAs at each start of a node. Only the package's build needs them, for NuGet.
@@ -222,7 +222,7 @@ prepare_jobs() {
     for job in "${jobs[@]}"; do
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
-        among "${job#*.}" Interop Lab Local.Tests SanlockInterop Walk && starting+=("${job#*.}")
+        among "${job#*.}" EndToEnd Lab Local.Tests SanlockCompatibility Walk && starting+=("${job#*.}")
     done
     precompile "${starting[@]}" &
     compiling=$!

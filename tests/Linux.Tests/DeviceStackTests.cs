@@ -3,7 +3,7 @@ using OvirtSpm.Linux;
 
 namespace OvirtSpm.Linux.Tests;
 
-/// What lies on what; device-mapper as an imitation of sysfs, loop devices as the kernel has them (Interop).
+/// What lies on what; device-mapper as an imitation of sysfs, loop devices as the kernel has them (EndToEnd).
 [Trait("suite", "local")]
 public sealed class DeviceStackTests : IDisposable
 {

@@ -6,7 +6,7 @@ using OvirtSpm.SpmNode.Cli;
 
 namespace OvirtSpm.Linux.Tests;
 
-/// <summary>What goes wrong beside the command itself. What becomes of it when the lease is lost: Interop, CliLeaseHoldTests.</summary>
+/// <summary>What goes wrong beside the command itself. What becomes of it when the lease is lost: EndToEnd, CliLeaseHoldTests.</summary>
 public sealed class HeldCommandTests : IDisposable
 {
     readonly string file = Path.GetTempFileName();

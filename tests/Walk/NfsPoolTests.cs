@@ -21,7 +21,7 @@ public sealed class NfsPoolTests
     static void RunOnRack(string script, params string[] options)
     {
         Assert.SkipUnless(File.Exists("/usr/sbin/libvirtd") && File.Exists("/usr/bin/swtpm_setup"), "libvirt and swtpm run the guest");
-        string[] arguments = [Path.Combine(AppContext.BaseDirectory, "spm"), Clone.At("tests/Interop/Availability/rack.sh"), .. options];
+        string[] arguments = [Path.Combine(AppContext.BaseDirectory, "spm"), Clone.At("tests/EndToEnd/Availability/rack.sh"), .. options];
 
         UserModeLinux.Run(directory => [UserModeLinux.Script("boot.sh"), directory, UserModeLinux.Script(script), .. arguments]);
     }

@@ -8,7 +8,7 @@ public sealed class ScriptTests
     /// <summary>shellcheck has findings in these. Every other script must pass, and so must every new one.</summary>
     static readonly string[] Unchecked =
     [
-        "tests/Interop/Guest/database.sh", "tests/Interop/Guest/linux.sh",
+        "tests/EndToEnd/Guest/database.sh", "tests/EndToEnd/Guest/linux.sh",
         "tests/Lab/Boot/agent.sh", "tests/Lab/Boot/guest.sh", "tests/Lab/Boot/init.sh",
     ];
 
@@ -45,8 +45,8 @@ public sealed class ScriptTests
     [InlineData("docker/alerts.yml", "product")]
     [InlineData("src/Monitor/Guests/GuestWatch.cs", "guests lab-block lab-maps libvirt proxmox sim")]
     [InlineData("tests/Lab/IscsiTests.cs", "lab-paths")]
-    [InlineData("tests/Interop/SmokeTests.cs", "")]
-    [InlineData("tests/SanlockInterop/Sanlock.cs", "sanlock")]
+    [InlineData("tests/EndToEnd/SmokeTests.cs", "")]
+    [InlineData("tests/SanlockCompatibility/Sanlock.cs", "sanlock")]
     public void A_changed_path_selects_its_suites(string path, string suites) =>
         Assert.Equal(suites, string.Join(' ', SuitesFor(path).Order()));
 
@@ -68,7 +68,7 @@ public sealed class ScriptTests
     [Theory]
     [InlineData("", "default")]
     [InlineData("sim cli", "cli sim")]
-    [InlineData("SanlockInterop", "default sanlock")]
+    [InlineData("SanlockCompatibility", "default sanlock")]
     [InlineData("--full Workflows.Tests", "default formats sim workflows")]
     public void Arguments_select_suites(string arguments, string suites) =>
         Assert.Equal(suites, string.Join(' ', Shell($"./spm test --list {arguments}").Order()));

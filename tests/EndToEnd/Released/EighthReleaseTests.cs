@@ -1,0 +1,3 @@
+namespace OvirtSpm.EndToEnd.Released;
+
+public sealed class EighthReleaseTests() : NumberedReleaseTests("0e951ce3");

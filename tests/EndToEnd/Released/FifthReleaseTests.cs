@@ -1,0 +1,3 @@
+namespace OvirtSpm.EndToEnd.Released;
+
+public sealed class FifthReleaseTests() : NumberedReleaseTests("1255699d");

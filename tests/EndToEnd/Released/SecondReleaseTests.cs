@@ -1,0 +1,3 @@
+namespace OvirtSpm.EndToEnd.Released;
+
+public sealed class SecondReleaseTests() : ReleasedDataTests("099f00d");

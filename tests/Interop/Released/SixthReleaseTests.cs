@@ -1,3 +1,0 @@
-namespace OvirtSpm.Interop.Released;
-
-public sealed class SixthReleaseTests() : NumberedReleaseTests("d099d389");
