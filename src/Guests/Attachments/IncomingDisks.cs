@@ -99,9 +99,14 @@ sealed class IncomingDisks(AttachmentService disks)
             catch (Refusal refused)
             {
                 // A short migration can complete, and its source exit, before the first poll. The loop then claims the disks again.
-                if (refused.Reason == OutgoingDisks.Stays && !first.IsMigrating && NoteMigration(incoming, await disks.PhaseAsync(first)))
+                if (refused.Reason == OutgoingDisks.Stays && !first.IsMigrating)
                 {
-                    return;
+                    // A manager may be using the QMP socket. The writes stay held until QEMU has said whether it was migrated.
+                    var phase = await disks.PhaseAsync(first);
+                    if (NoteMigration(incoming, phase) || phase is null && !first.IsLibvirt)
+                    {
+                        return;
+                    }
                 }
                 var isFinal = refused.Reason == OutgoingDisks.Stays
                     || await disks.Peers.IsDownAsync(source) && await disks.Peers.WriterAsync(first.Volume) is null;

@@ -32,7 +32,7 @@ public sealed class ProxmoxMigrationTests
         await CancelMigrationAsync(guest, home, away);
         qemu = await MigrateAsync(cluster, guest, qemu, home, away);
         await away.CallAsync("live_snapshot", disks[0], "away");
-        qemu = await MigrateAsync(cluster, guest, qemu, away, home);
+        qemu = await MigrateToSilentTargetAsync(cluster, guest, qemu, away, home);
         var thin = await home.AllocateAsync(80);
         await home.CallAsync("activate", thin);
         await home.CallAsync("live_move", disks[1], 1, thin);
@@ -150,6 +150,31 @@ public sealed class ProxmoxMigrationTests
         await CleanUpAsync(from);
         NodeCluster.Report($"figure: the source of a migration exited and was detached in {stopping.Elapsed.TotalSeconds:0.00} s");
         await guest.WritesOnAsync();
+        await DetachedAsync(from);
+        return guest.Process;
+    }
+
+    /// <summary>The node reaches the target's QMP socket only after the source has exited, and the guest has begun to write.</summary>
+    async Task<ChildProcess> MigrateToSilentTargetAsync(
+        ProxmoxCluster cluster, LiveMachine guest, ChildProcess source, ProxmoxHost from, ProxmoxHost to)
+    {
+        await from.CallAsync("prepare_migration", to.Name);
+        var (uri, socket) = (LivePool.FreeAddress(), $"{to.Folder}/100.qmp");
+        var arguments = (await to.PrepareAsync(guest.Disks)).Select(one => one.Replace(socket, $"{socket}~", StringComparison.Ordinal));
+        await guest.BootAsync([], [.. arguments, "-incoming", uri, "-S"]);
+        await guest.AskAsync("query-status");
+        await from.CallAsync("qmp", "migrate", new { uri });
+        await UntilAsync(from, "completed");
+        await cluster.AssignAsync(to);
+        Assert.True(await source.EndAsync(Hang.Limit));
+        await guest.AskAsync("cont");
+        await NodeCluster.WaitAsync("a write is held", async () =>
+            (await to.Node.Client.StatusAsync()).Active.Any(volume => volume.HeldWrites > 0));
+        // The node claims the disks several times meanwhile, and must not give them up.
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        File.Move($"{socket}~", socket);
+        await guest.WritesOnAsync();
+        await CleanUpAsync(from);
         await DetachedAsync(from);
         return guest.Process;
     }
