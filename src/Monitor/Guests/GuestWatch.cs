@@ -88,6 +88,7 @@ public sealed partial class GuestWatch
         {
         }
         await following;
+        session = null;
         state = state with { Connected = false, Detail = "the watch was stopped" };
     }
 
@@ -131,10 +132,8 @@ public sealed partial class GuestWatch
         var connected = session is not null && hasPolled;
         if (!connected || polling || runStatus is not ("running" or "paused"))
             doubtedSince ??= clock.GetTimestamp();
-        var detail = session is null
-            ? killed.Length > 0 ? killed : connection.Trouble : pollTrouble.Length > 0 ? pollTrouble : resumeTrouble;
         state = new(
-            name, connected, session is null ? "unknown" : runStatus, detail, sessions, disks.Snapshot(), pause.Policy, pause.IsPaused)
+            name, connected, session is null ? "unknown" : runStatus, Detail(), sessions, disks.Snapshot(), pause.Policy, pause.IsPaused)
         {
             VirtualBytes = disks.VirtualBytes,
             InternalSnapshots = lastPoll?.InternalSnapshots ?? 0,
@@ -146,6 +145,16 @@ public sealed partial class GuestWatch
             IsUnreadable = session is not null && !hasPolled && pollTrouble.Length > 0,
         };
         Changed?.Invoke(state);
+    }
+
+    private string Detail()
+    {
+        if (session is null)
+            return killed.Length > 0 ? killed : connection.Trouble;
+        if (pollTrouble.Length > 0)
+            return pollTrouble;
+        // A guest that was starting, or whose monitor was reconnecting, still counts as such until its first poll.
+        return hasPolled ? resumeTrouble : connection.Trouble;
     }
 
     private async Task FollowSessionsAsync()

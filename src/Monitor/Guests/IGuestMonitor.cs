@@ -5,7 +5,7 @@ public interface IGuestMonitor
 {
     string Name { get; }
 
-    /// <summary>Why there is no session now; empty while there is one.</summary>
+    /// <summary>Why there is no session now. It is not read once a session has been polled.</summary>
     string Trouble { get; }
 
     /// <summary>Raised when <see cref="Trouble"/> has changed; must not block.</summary>

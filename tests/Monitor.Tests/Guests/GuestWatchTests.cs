@@ -43,6 +43,25 @@ public sealed class GuestWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_stopped_watch_offers_no_session()
+    {
+        Start(200);
+        Assert.NotNull(watch.Orders);
+        stop.Cancel();
+        Assert.Null(watch.Orders);
+    }
+
+    [Fact]
+    public void A_guest_keeps_the_reason_of_its_monitor_until_its_first_poll()
+    {
+        guest.Silent.Add("query-status");
+        var monitor = new StartingMonitor(GuestWatch.MonitorOf(guest.Server, GuestWatchOptions.Default, clock));
+        var starting = new GuestWatch(monitor, _ => null, spm, new ProbeDouble(), Policy, clock, new(meter));
+        running = starting.RunAsync(stop.Token);
+        Assert.Equal((false, 1, monitor.Trouble), (starting.State.Connected, starting.State.Sessions, starting.State.Detail));
+    }
+
+    [Fact]
     public void Extends_at_once_when_the_threshold_is_passed()
     {
         Start(200);
@@ -409,5 +428,16 @@ public sealed class GuestWatchTests : IDisposable
         foreach (var bytes in allocated)
             AddDisk(bytes);
         running = watch.RunAsync(stop.Token);
+    }
+
+    private sealed class StartingMonitor(IGuestMonitor inner) : IGuestMonitor
+    {
+        public event Action? Changed { add { } remove { } }
+
+        public string Name => inner.Name;
+
+        public string Trouble => "the guest is starting";
+
+        public IAsyncEnumerable<IGuestSession> SessionsAsync(CancellationToken stop) => inner.SessionsAsync(stop);
     }
 }
