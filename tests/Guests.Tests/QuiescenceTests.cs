@@ -36,6 +36,17 @@ public sealed class QuiescenceTests : IDisposable
     }
 
     [Fact]
+    public void The_reported_pause_includes_a_slow_freeze()
+    {
+        Agent.Hang();
+        var running = Begin("must");
+        site.Wait(5);
+        Agent.Recover();
+
+        Assert.InRange(site.World.Await(running).PauseMilliseconds ?? 0, 4900, 5500);
+    }
+
+    [Fact]
     public void A_paused_guest_is_not_asked()
     {
         var status = site.World.Await(Begin("try", runStatus: "paused"));

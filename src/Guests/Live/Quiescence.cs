@@ -22,9 +22,11 @@ sealed class Quiescence(LiveHost host, GuestTask task, IGuestAgent agent)
     {
         Lapse? lapse;
         Refusal? thawError;
+        long beforeFreeze;
         try
         {
             await host.AwaitSpmAsync();
+            beforeFreeze = host.Clock.GetTimestamp();
             lapse = mode == "off" ? new Lapse("quiescing was turned off", IsFailure: false) : await FreezeAsync(await runStatus());
             if (task.IsCancelled)
             {
@@ -38,12 +40,17 @@ sealed class Quiescence(LiveHost host, GuestTask task, IGuestAgent agent)
             await (last?.Invoke() ?? Task.CompletedTask);
             var began = host.Clock.GetTimestamp();
             await moment();
-            task.Status = task.Status with { PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(began).TotalMilliseconds, 1) };
+            ReportPause(began);
             Report(lapse);
         }
         finally
         {
             thawError = await ThawAsync();
+        }
+        if (lapse is null)
+        {
+            // A frozen guest's writes wait from the start of the freeze to the end of the thaw.
+            ReportPause(beforeFreeze);
         }
         if (thawError is null)
         {
@@ -134,6 +141,9 @@ sealed class Quiescence(LiveHost host, GuestTask task, IGuestAgent agent)
     }
 
     void Postpone(Task call) => host.Thaws.Owe(new OwedThaw(Guest, task.Note.Qmp), call);
+
+    void ReportPause(long since) =>
+        task.Status = task.Status with { PauseMilliseconds = Math.Round(host.Clock.GetElapsedTime(since).TotalMilliseconds, 1) };
 
     void Report(Lapse? lapse)
     {
