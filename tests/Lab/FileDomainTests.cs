@@ -15,7 +15,12 @@ public class FileDomainTests(SharedShare shared, ITestOutputHelper output)
         var (first, second, domain) = (share.Clients[0], share.Clients[1], await LabDomain.CreateAsync(share));
         var merge = LabVerb.Start(first, $"volume merge top --domain {domain.Mounted}");
         var moments = await domain.CopyMomentsAsync(merge, until: $"grep -q LEGALITY=ILLEGAL images/*/{domain.Below}.meta");
-        Assert.False(merge.Outcome.IsCompleted, "the merge ended before it could be stopped");
+        if (merge.Outcome.IsCompleted)
+        {
+            var ended = await merge.Outcome;
+            var cause = ended.ExitCode == 0 ? "the server was too slow to see its illegal layer" : $"it failed: {ended.Excerpt}";
+            Assert.Fail($"the merge exited with {ended.ExitCode} after {moments.Count} stops, because {cause}\n{Hang.Describe()}");
+        }
         var go = Path.Combine(first.Share, "go");
         var late = first.RunAsync($"""
             cd {domain.Mounted}/dom_md/spm.d/[1-9]*
