@@ -73,6 +73,14 @@ public sealed class ImageFile : IImageFile
         return ValueTask.CompletedTask;
     }
 
+    async Task IImageFile.ReadAsync(DiskPiece piece)
+    {
+        foreach (var (run, into) in direct.TransferSmallParts(piece))
+        {
+            await ReadAsync(run.Start, into);
+        }
+    }
+
     /// <summary>Finds the data or hole at an offset. A file system without hole support reports everything as data.</summary>
     public (bool IsData, long EndBytes) RunAt(long offsetBytes)
     {

@@ -14,6 +14,10 @@ namespace OvirtSpm.Linux;
 sealed unsafe partial class SharedMemory : ISharedMemory
 {
     const int Bytes = CopyPipeline.LargeBufferBytes, SecretDigits = 32;
+
+    /// <summary>For less data, the kernel takes longer to clear the large buffers than their fewer requests save.</summary>
+    const long LargeCopyBytes = 512 << 20;
+
     const uint MFD_CLOEXEC = 1, MFD_ALLOW_SEALING = 2;
     const int F_ADD_SEALS = 1033, F_GET_SEALS = 1034, F_SEAL_SHRINK = 2;
     const int PROT_NONE = 0, PROT_READ_WRITE = 3, MAP_SHARED = 1, MAP_PRIVATE = 2, MAP_FIXED = 0x10, MAP_ANONYMOUS = 0x20;
@@ -47,9 +51,7 @@ sealed unsafe partial class SharedMemory : ISharedMemory
         // A failure of either call shows in the checks before the memory is mapped.
         _ = Libc.ftruncate(descriptor, Bytes);
         _ = Libc.fcntl(descriptor, F_ADD_SEALS, F_SEAL_SHRINK);
-        var memory = TryMap(descriptor, new ChannelRequest(Environment.ProcessId, descriptor, secret));
-        memory?.AskForHugePages();
-        return memory;
+        return TryMap(descriptor, new ChannelRequest(Environment.ProcessId, descriptor, secret));
     }
 
     /// <returns>Null unless the address names such a memory of a process that this one can see.</returns>
@@ -69,6 +71,14 @@ sealed unsafe partial class SharedMemory : ISharedMemory
         }
         var descriptor = Libc.open(path, Libc.O_RDWR | Libc.O_CLOEXEC, 0);
         return descriptor < 0 ? null : TryMap(descriptor, address);
+    }
+
+    /// <remarks>This must precede the first use, because it overwrites a few bytes.</remarks>
+    public Memory<byte> BuffersFor(long dataBytes)
+    {
+        var lengthBytes = dataBytes < LargeCopyBytes ? CopyPipeline.BufferBytes : Bytes;
+        AskForHugePages(lengthBytes);
+        return Memory[..lengthBytes];
     }
 
     public void Dispose()
@@ -116,16 +126,16 @@ sealed unsafe partial class SharedMemory : ISharedMemory
     }
 
     /// <summary>With small pages, direct I/O pins each of them, and a request of 1 MiB has more segments than many devices take.</summary>
-    void AskForHugePages()
+    void AskForHugePages(int lengthBytes)
     {
         // The kernel leaves out a range that has no page yet.
         var bytes = buffer.GetSpan();
-        for (var at = 0; at < Bytes; at += AlignedBuffer.HugePageBytes)
+        for (var at = 0; at < lengthBytes; at += AlignedBuffer.HugePageBytes)
         {
             bytes[at] = 0;
         }
         // Only a hint: it needs Linux 6.1 and free huge pages. MADV_HUGEPAGE is by default ignored for shared memory.
-        _ = Libc.madvise((void*)buffer.Address, Bytes, MADV_COLLAPSE);
+        _ = Libc.madvise((void*)buffer.Address, (nuint)lengthBytes, MADV_COLLAPSE);
     }
 
     static string PathOf(ChannelRequest address) => $"/proc/{address.Process}/fd/{address.Descriptor}";

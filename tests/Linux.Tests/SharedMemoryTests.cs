@@ -1,4 +1,6 @@
 using OvirtSpm.Linux.Processes;
+using OvirtSpm.Tests.Doubles;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Linux.Tests;
 
@@ -18,6 +20,20 @@ public sealed class SharedMemoryTests
         using var second = opened.Memory.Pin();
         Assert.Equal(0, (long)first.Pointer % AlignedBuffer.HugePageBytes);
         Assert.Equal(0, (long)second.Pointer % AlignedBuffer.HugePageBytes);
+    }
+
+    [Theory]
+    [InlineData(256L << 20, CopyPipeline.BufferBytes)]
+    [InlineData(2L << 30, CopyPipeline.LargeBufferBytes)]
+    public void The_kernel_allocates_only_the_buffers_that_a_copy_uses(long dataBytes, int bufferBytes)
+    {
+        using var memory = SharedMemory.TryCreate()!;
+        Assert.Equal(0, AllocatedBytes());
+        Assert.Equal(bufferBytes, memory.BuffersFor(dataBytes).Length);
+        Assert.InRange(AllocatedBytes(), 0, bufferBytes);
+
+        long AllocatedBytes() =>
+            512 * long.Parse(Tool.Run("stat", "-L", "-c", "%b", $"/proc/{memory.Address.Process}/fd/{memory.Address.Descriptor}"));
     }
 
     [Theory]

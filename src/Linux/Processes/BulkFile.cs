@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OvirtSpm.VolumeOps.Images;
 
 namespace OvirtSpm.Linux.Processes;
 
@@ -10,23 +11,26 @@ namespace OvirtSpm.Linux.Processes;
 sealed class BulkFile(string path) : FileStream(path, new FileStreamOptions
 {
     Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0, UnixCreateMode = PrivateFile.Mode,
-})
+}), IPieceFile
 {
     const int WindowBytes = 8 << 20, O_WRONLY = 1;
 
     DirectTwin? direct;
     long dirtyBytes;
 
+    DirectTwin Direct => direct ??= new DirectTwin(SafeFileHandle, O_WRONLY);
+
     /// <summary>Starts writing a file back, and drops the pages that are clean. This is advisory, and reports no errors.</summary>
     public static void Evict(SafeHandle file) => _ = Libc.posix_fadvise((int)file.DangerousGetHandle(), 0, 0, Libc.POSIX_FADV_DONTNEED);
 
+    public IEnumerable<PiecePart> WriteSome(DiskPiece piece) => Direct.TransferSmallParts(piece);
+
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        direct ??= new DirectTwin(SafeFileHandle, O_WRONLY);
         while (buffer.Length > 0)
         {
             var part = buffer[..Math.Min(DirectTwin.RequestBytes, buffer.Length)];
-            var uncached = direct.For(Position, part);
+            var uncached = Direct.For(Position, part);
             RandomAccess.Write(uncached ?? SafeFileHandle, part.Span, Position);
             Position += part.Length;
             dirtyBytes += uncached is null ? part.Length : 0;

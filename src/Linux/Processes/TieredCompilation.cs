@@ -27,7 +27,7 @@ static partial class TieredCompilation
         {
             _ = unlink(socket);
         }
-        _ = execv(Environment.ProcessPath!, [.. File.ReadAllText("/proc/self/cmdline").Split('\0')[..^1], null]);
+        _ = ProcessImage.Replace(Environment.ProcessPath!);
     }
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
@@ -35,7 +35,4 @@ static partial class TieredCompilation
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int unlink(string path);
-
-    [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int execv(string path, string?[] arguments);
 }

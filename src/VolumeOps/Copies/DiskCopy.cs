@@ -36,7 +36,8 @@ static class DiskCopy
         file.SetLength(source.SizeBytes);
         await CopyPipeline.RunAsync(source.Runs.Where(run => !run.Zero), source.Read, async piece =>
         {
-            foreach (var (run, data) in piece.WithoutZeros(Qcow2Writer.ClusterBytes).Parts().Where(part => !part.Run.Zero))
+            var sparse = piece.WithoutZeros(Qcow2Writer.ClusterBytes);
+            foreach (var (run, data) in file is IPieceFile scattered ? scattered.WriteSome(sparse) : sparse.DataParts())
             {
                 file.Position = run.Start;
                 await file.WriteAsync(data, CancellationToken.None);

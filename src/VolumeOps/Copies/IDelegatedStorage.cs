@@ -7,6 +7,9 @@ interface IDelegatedStorage
 {
     Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain);
 
+    /// <summary>Opens a chain without the SPM. Nothing keeps it from changing or being deleted during a read.</summary>
+    Task<IRawDisk> PeekAsync(IReadOnlyList<VolumeInfo> chain);
+
     /// <summary>Keeps the space of a new volume from being reused, and opens the volume without writing to it.</summary>
     /// <param name="grow">Has the SPM extend the volume to this size.</param>
     /// <param name="mayWrite">Checked before every write.</param>

@@ -5,6 +5,9 @@ interface ISharedMemory : IDisposable
 {
     Memory<byte> Memory { get; }
 
+    /// <summary>Prepares and returns the first part of the memory, as much as is worth its cost for a copy of this size.</summary>
+    Memory<byte> BuffersFor(long dataBytes);
+
     ChannelRequest Address { get; }
 
     /// <summary>False once the command has closed the memory or has exited.</summary>

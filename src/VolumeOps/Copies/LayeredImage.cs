@@ -17,7 +17,7 @@ class LayeredImage : IImageFile
     public ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) =>
         new(ReadAsync(new DiskPiece([new(offsetBytes, buffer.Length, Zero: false)], buffer)));
 
-    /// <summary>Parts that follow each other in a layer's file are read together, even if they are apart on the disk.</summary>
+    /// <summary>A layer's file is asked for its parts together. Those that follow each other in it take only one read.</summary>
     /// <remarks>Even after a failure, this returns only when no read is in flight.</remarks>
     public async Task ReadAsync(DiskPiece piece)
     {
@@ -30,13 +30,18 @@ class LayeredImage : IImageFile
             {
                 var (layer, end) = Locate(at);
                 var length = (int)(Math.Min(run.End, end) - at);
-                if (reads is [.., var last] && last.IsContinuedBy(layer, at))
+                var place = layer?.PlaceOf(at);
+                if (place is not null && reads is [.., { Places.Count: > 0 } last] && last.Layer == layer)
                 {
                     reads[^1] = last with { Length = last.Length + length };
                 }
                 else
                 {
-                    reads.Add(new LayerRead(layer, at, filled, length));
+                    reads.Add(new LayerRead(layer, at, filled, length, Places: []));
+                }
+                if (place is not null)
+                {
+                    reads[^1].Places.Add(new DiskRun(place.Value, length, Zero: false));
                 }
                 at += length;
                 filled += length;
@@ -77,20 +82,25 @@ class LayeredImage : IImageFile
     /// <param name="Layer">Null for zeros.</param>
     /// <param name="OffsetBytes">The position on the disk of the first byte.</param>
     /// <param name="Start">The position in the piece's data.</param>
-    readonly record struct LayerRead(MappedLayer? Layer, long OffsetBytes, int Start, int Length)
+    /// <param name="Places">Where the layer's file stores the bytes; empty for zeros and for compressed data.</param>
+    readonly record struct LayerRead(MappedLayer? Layer, long OffsetBytes, int Start, int Length, List<DiskRun> Places)
     {
-        public bool IsContinuedBy(MappedLayer? layer, long offsetBytes) =>
-            layer == Layer && layer?.PlaceOf(offsetBytes) is { } place && place == layer.PlaceOf(OffsetBytes) + Length;
-
         /// <summary>A file reports its errors synchronously. They must not keep the caller from waiting for the other reads.</summary>
         public async Task RunAsync(Memory<byte> data)
         {
+            var into = data.Slice(Start, Length);
             if (Layer is null)
             {
-                data.Span.Slice(Start, Length).Clear();
-                return;
+                into.Span.Clear();
             }
-            await Layer.ReadAsync(OffsetBytes, data.Slice(Start, Length));
+            else if (Places.Count > 0)
+            {
+                await Layer.File.ReadAsync(new DiskPiece([.. DiskRuns.Merge(Places)], into));
+            }
+            else
+            {
+                await Layer.ReadCompressedAsync(OffsetBytes, into);
+            }
         }
     }
 }

@@ -69,6 +69,7 @@ class MappedLayer(IImageFile file)
     public long? PlaceOf(long offsetBytes) =>
         ExtentAt(offsetBytes) is { Kind: MapKind.Data } extent ? extent.Offset + offsetBytes - extent.Start : null;
 
-    /// <summary>Reads from an extent that has data. A read of plain data may continue with what follows it in the file.</summary>
-    public virtual ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer) => File.ReadAsync(PlaceOf(offsetBytes)!.Value, buffer);
+    /// <summary>Reads from one compressed extent. Only a subclass can put such an extent into its map.</summary>
+    public virtual ValueTask ReadCompressedAsync(long offsetBytes, Memory<byte> buffer) =>
+        throw new InvalidOperationException("this layer has no compressed extents");
 }

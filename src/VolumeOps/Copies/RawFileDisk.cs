@@ -36,8 +36,7 @@ sealed class RawFileDisk(string name, IImageFile file, long sizeBytes) : IRawDis
     {
         try
         {
-            await (file is LayeredImage image ? image.ReadAsync(piece)
-                : piece.ForDataAsync((at, into) => file.ReadAsync(at, into).AsTask()));
+            await file.ReadAsync(piece);
         }
         catch (IOException failed)
         {

@@ -42,7 +42,7 @@ static class ExtentCopy
         async Task CopyAsync(DiskPiece piece)
         {
             // A remote source needs a connection for each concurrent read.
-            foreach (var (run, into) in piece.Parts().Where(part => !part.Run.Zero))
+            foreach (var (run, into) in piece.DataParts())
             {
                 await source(run.Start, into);
             }

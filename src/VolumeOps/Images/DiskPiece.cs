@@ -3,6 +3,9 @@ namespace OvirtSpm.VolumeOps.Images;
 /// <summary>Reads or writes the data of a piece.</summary>
 delegate Task PieceStep(DiskPiece piece);
 
+/// <summary>One run of a piece with its data, which is empty for a zero run.</summary>
+readonly record struct PiecePart(DiskRun Run, Memory<byte> Bytes);
+
 /// <summary>The unit of a copy: a few runs of a disk, so that a fragmented disk needs no more requests than a dense one.</summary>
 /// <param name="Data">The data runs, one after another. Zero runs take no room in it.</param>
 sealed record DiskPiece(IReadOnlyList<DiskRun> Runs, Memory<byte> Data)
@@ -38,20 +41,22 @@ sealed record DiskPiece(IReadOnlyList<DiskRun> Runs, Memory<byte> Data)
     public static long DataBytes(IEnumerable<DiskRun> runs) => runs.Sum(run => run.Zero ? 0 : run.Length);
 
     /// <summary>Each run with its part of the data.</summary>
-    public IEnumerable<(DiskRun Run, Memory<byte> Bytes)> Parts()
+    public IEnumerable<PiecePart> Parts()
     {
         var rest = Data;
         foreach (var run in Runs)
         {
             var length = run.Zero ? 0 : (int)run.Length;
-            yield return (run, rest[..length]);
+            yield return new PiecePart(run, rest[..length]);
             rest = rest[length..];
         }
     }
 
+    public IEnumerable<PiecePart> DataParts() => Parts().Where(part => !part.Run.Zero);
+
     /// <summary>Reads or writes all data runs concurrently. Even after a failure, it returns only when none is in flight.</summary>
     public Task ForDataAsync(Func<long, Memory<byte>, Task> act) =>
-        Task.WhenAll(Parts().Where(part => !part.Run.Zero).Select(async part => await act(part.Run.Start, part.Bytes)));
+        Task.WhenAll(DataParts().Select(async part => await act(part.Run.Start, part.Bytes)));
 
     /// <summary>Turns blocks of zeros into zero runs. The remaining data is moved in place, which invalidates this piece.</summary>
     public DiskPiece WithoutZeros(int blockBytes)

@@ -8,6 +8,9 @@ public interface IImageFile : IImageArea, IDisposable
     /// <summary>Whether the run at this offset may contain nonzero data, and where it ends. Unknown ranges count as data.</summary>
     (bool IsData, long EndBytes) RunAt(long offsetBytes) => (true, SizeBytes);
 
+    /// <summary>Reads the data runs of a piece. Even after a failure, it returns only when no read is in flight.</summary>
+    internal Task ReadAsync(DiskPiece piece) => piece.ForDataAsync((at, into) => ReadAsync(at, into).AsTask());
+
     /// <summary>Locks the file so that QEMU and its tools cannot open it for writing.</summary>
     /// <returns>False if one of them already has it open for writing.</returns>
     bool TryLockOutWriters() => true;

@@ -24,8 +24,7 @@ sealed class NbdClient : IAsyncDisposable
     const int RequestBytes = 28, ReplyBytes = 16;
     const uint RequestMagic = 0x25609513, ReplyMagic = 0x67446698;
 
-    readonly Socket socket;
-    readonly NetworkStream stream;
+    readonly Stream stream;
     readonly NbdTerms terms;
     readonly SemaphoreSlim sending = new(1);
     readonly ConcurrentDictionary<ulong, NbdPending> open = new();
@@ -35,7 +34,7 @@ sealed class NbdClient : IAsyncDisposable
     IOException? ended;
     int disposed;
 
-    NbdClient(Socket socket, NetworkStream stream, NbdTerms terms) => (this.socket, this.stream, this.terms) = (socket, stream, terms);
+    NbdClient(Stream stream, NbdTerms terms) => (this.stream, this.terms) = (stream, terms);
 
     public long SizeBytes => terms.SizeBytes;
 
@@ -62,12 +61,9 @@ sealed class NbdClient : IAsyncDisposable
         try
         {
             await socket.ConnectAsync(endpoint, stop);
-            var stream = new NetworkStream(socket, ownsSocket: true);
-            var client = new NbdClient(socket, stream, await NbdGreeting.NegotiateAsync(stream, export, withMap, stop, context));
-            client.receiving = client.ReceiveAsync();
-            return client;
+            return await OpenAsync(new NetworkStream(socket, ownsSocket: true), name, export, withMap, context, stop);
         }
-        catch (Exception failed) when (failed is SocketException or EndOfStreamException)
+        catch (SocketException failed)
         {
             socket.Dispose();
             throw new IOException($"no NBD export '{export}' at {name}: {failed.Message}", failed);
@@ -75,6 +71,29 @@ sealed class NbdClient : IAsyncDisposable
         catch
         {
             socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Negotiates on an open connection, which the client then owns.</summary>
+    /// <inheritdoc cref="ConnectAsync(EndPoint, string, string, bool, CancellationToken, string)"/>
+    public static async Task<NbdClient> OpenAsync(
+        Stream stream, string name, string export, bool withMap, string? context, CancellationToken stop)
+    {
+        try
+        {
+            var client = new NbdClient(stream, await NbdGreeting.NegotiateAsync(stream, export, withMap, stop, context));
+            client.receiving = client.ReceiveAsync();
+            return client;
+        }
+        catch (EndOfStreamException failed)
+        {
+            await stream.DisposeAsync();
+            throw new IOException($"no NBD export '{export}' at {name}: {failed.Message}", failed);
+        }
+        catch
+        {
+            await stream.DisposeAsync();
             throw;
         }
     }
@@ -147,7 +166,6 @@ sealed class NbdClient : IAsyncDisposable
         await closing.CancelAsync();
         await receiving;
         await stream.DisposeAsync();
-        socket.Dispose();
         closing.Dispose();
     }
 

@@ -1,3 +1,4 @@
+using OvirtSpm.Storage.Block.Spm.Images;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.VolumeOps.Copies;
 
@@ -11,6 +12,12 @@ sealed class DelegatedLun(PoolDomain domain, ActivationMaps maps, Func<ulong> ge
         var group = await ReadGroupAsync();
         List<ImageLayer> located = [.. chain.Select(layer => layer with { Segments = SegmentsOf(group, layer) })];
         return await imager.Transfer.OpenAsync(located, CancellationToken.None);
+    }
+
+    public async Task<IRawDisk> PeekAsync(IReadOnlyList<VolumeInfo> chain)
+    {
+        var group = await ReadGroupAsync();
+        return await imager.Transfer.OpenAsync([.. chain.Select(volume => VolumeGroupWork.LayerOf(group, volume))], CancellationToken.None);
     }
 
     public async Task<HeldVolume> HoldAsync(ImageLayer target, Func<long, Task> grow, Func<bool> mayWrite)

@@ -17,7 +17,7 @@ static class LunDisk
         var chain = await rescue.ReadAsync(view.Find(reference));
         var layers = chain.Select(volume => VolumeGroupWork.LayerOf(view.Group, volume)).ToList();
         layers.ForEach(layer => view.Domain.Devices.Require(view.Group, layer.Volume));
-        var users = (await LunReader.UsersAsync(view.Domain))(chain[0]);
+        var users = (await LunReader.UsersAsync(view.Domain, [chain[0]]))(chain[0]);
         // A LUN has no modification time. In an unused domain, a writer has to join first, which changes its host id's sector.
         var content = users is [] && await HostWatch.HeldAsync(view.Domain) is []
             ? await HashAsync(view.Domain.Ids.ReadAsync, view.Domain.Geometry.AlignBytes, stop)

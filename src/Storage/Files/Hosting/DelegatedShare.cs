@@ -12,6 +12,9 @@ sealed class DelegatedShare(FileDomain domain, Func<IExtentSpace, IVolumeImager>
     public Task<IRawDisk> OpenAsync(IReadOnlyList<ImageLayer> chain) =>
         imager(SpaceOf(chain)).Transfer.OpenAsync([.. chain.Select(Located)], CancellationToken.None);
 
+    public Task<IRawDisk> PeekAsync(IReadOnlyList<VolumeInfo> chain) =>
+        OpenAsync([.. chain.Select(volume => FileWork.LayerOf(volume) with { Path = $"images/{volume.Slot!.Image}/{volume.Name}" })]);
+
     public async Task<HeldVolume> HoldAsync(ImageLayer target, Func<long, Task> grow, Func<bool> mayWrite)
     {
         var space = SpaceOf([target]);
