@@ -69,7 +69,8 @@ public sealed record PlugDiskRequest(string Domain, string Disk, bool Cdrom = fa
 
 /// <param name="Target">The disk's target device in the domain, such as <c>vdb</c>.</param>
 /// <param name="Live">The running guest has the disk.</param>
-public sealed record PlugDiskReply(string Domain, string Target, bool Live)
+/// <param name="Changed">False if the domain already had the disk in this way.</param>
+public sealed record PlugDiskReply(string Domain, string Target, bool Live, bool Changed = true)
 {
     /// <summary>The guest's own host, if the request was passed on to it.</summary>
     public string? Host { get; init; }

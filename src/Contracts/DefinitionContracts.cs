@@ -54,7 +54,13 @@ public sealed record DefinitionReply(
     /// <summary>The memory that its definition gives it.</summary>
     public long? MemoryBytes { get; init; }
 
-    /// <summary>True if that memory is in huge pages, and otherwise null.</summary>
+    /// <summary>The number of processors that its definition gives it.</summary>
+    public int? Cpus { get; init; }
+
+    /// <summary>The MAC addresses in its definition; null for none.</summary>
+    public IReadOnlyList<string>? Macs { get; init; }
+
+    /// <summary>True if its memory is in huge pages, and otherwise null.</summary>
     public bool? HugePages { get; init; }
 
     /// <summary>The host from which an evacuation or a restart has taken it.</summary>
@@ -66,14 +72,25 @@ public sealed record DefinitionReply(
     /// <summary>A file or device on its host that has data of the guest which the pool lacks.</summary>
     public string? Outside { get; init; }
 
-    /// <summary>The command that completes an interrupted revert or deletion. The guest cannot start until then.</summary>
+    /// <summary>The command that completes an interrupted revert, rename or deletion. The guest cannot start until then.</summary>
     public string? Unfinished { get; init; }
+
+    /// <summary>In the reply to a request that can be repeated: whether it has changed anything.</summary>
+    public bool? Changed { get; init; }
 
     /// <summary>What the user should know about the request's result.</summary>
     public IReadOnlyList<string>? Warnings { get; init; }
 
     /// <summary>The archives on the node's host with the definitions and firmware state that the request has replaced.</summary>
     public IReadOnlyList<string>? Kept { get; init; }
+
+    /// <summary>Sets <see cref="Changed"/> by comparing the definitions and the settings.</summary>
+    /// <param name="before">Null if the guest was not registered.</param>
+    internal DefinitionReply ComparedWith(DefinitionReply? before) => this with
+    {
+        Changed = before is null || Revision != before.Revision || !HostWords(Hosts).SequenceEqual(HostWords(before.Hosts))
+            || (Restart, Autostart, Order, Home) != (before.Restart, before.Autostart, before.Order, before.Home),
+    };
 
     /// <summary>The words that stand for <see cref="Hosts"/> in a list.</summary>
     internal static IReadOnlyList<string> HostWords(IReadOnlyList<string>? hosts) => hosts is [] ? ["none"] : hosts ?? ["all"];
@@ -84,9 +101,13 @@ public sealed record DefinitionReply(
 /// <param name="Restart">Sets or removes the mark for restarts; by default, it stays.</param>
 public sealed record RegisterGuestRequest(string? Xml = null, bool? Restart = null);
 
-/// <summary>Creates or deletes a guest volume. Only nodes send this request.</summary>
+/// <summary>Creates, renames or deletes a guest volume. Only nodes send this request.</summary>
 /// <param name="Name">The guest's name; null deletes the volume.</param>
-public sealed record GuestVolumeRequest(Guid Volume, Guid Guest, string? Name) : IPoolRequest<VolumeReply>;
+public sealed record GuestVolumeRequest(Guid Volume, Guid Guest, string? Name) : IPoolRequest<VolumeReply>
+{
+    /// <summary>Gives the existing volume that name.</summary>
+    public bool? Renames { get; init; }
+}
 
 /// <param name="Index">The guest's position in <see cref="DefinitionStep.Sources.Definitions"/>.</param>
 public sealed record GuestSourcesReply(int Index, IReadOnlyList<DiskSourceReply> Disks);

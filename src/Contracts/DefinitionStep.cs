@@ -32,6 +32,7 @@ namespace OvirtSpm.Contracts;
 [JsonDerivedType(typeof(CheckStart), "checkStart")]
 [JsonDerivedType(typeof(Holders), "holders")]
 [JsonDerivedType(typeof(Renewing), "renewing")]
+[JsonDerivedType(typeof(Peek), "peek")]
 public abstract record DefinitionStep(string Guest)
 {
     /// <summary>The node must not pass the request to another domain.</summary>
@@ -44,7 +45,7 @@ public abstract record DefinitionStep(string Guest)
     public Guid? Attempt { get; init; }
 
     internal bool OnlyReads =>
-        this is Find or CheckVacancy or Sources or Use or Users or Records or RanLast or CheckStart or Holders or Renewing;
+        this is Find or CheckVacancy or Sources or Use or Users or Records or RanLast or CheckStart or Holders or Renewing or Peek;
 
     /// <summary>Only a step that registers or removes a guest is an event. The others are parts of another operation.</summary>
     internal bool IsEvent => this is Register or Unregister or Restore or Receive or Drop or BeginRollback or EndRollback;
@@ -102,7 +103,7 @@ public abstract record DefinitionStep(string Guest)
     /// <summary>Lists the guests that have a disk or their record in this domain, or only the users of these volumes.</summary>
     public sealed record Users(string Guest, IReadOnlyList<string>? Names = null) : DefinitionStep(Guest);
 
-    /// <summary>Returns the definitions that this domain stores.</summary>
+    /// <summary>Returns the definitions that this domain stores, without the devices that are not disks.</summary>
     public sealed record Records(string Guest) : DefinitionStep(Guest);
 
     /// <summary>Keeps a stopped guest's record, and blocks its starts while its disks are restored from an archive.</summary>
@@ -128,4 +129,11 @@ public abstract record DefinitionStep(string Guest)
 
     /// <summary>Lists the hosts that renew their host ids in this domain, and those that are fenced or confirmed dead.</summary>
     public sealed record Renewing(string Guest) : DefinitionStep(Guest);
+
+    /// <summary>Returns the start of the one volume in <c>Names</c>. Unlike a download, that works while guests are using it.</summary>
+    public sealed record Peek(string Guest, IReadOnlyList<string> Names) : DefinitionStep(Guest)
+    {
+        /// <summary>Enough for the files of a cloud-init seed.</summary>
+        public const int MostBytes = 4 << 20;
+    }
 }

@@ -50,11 +50,11 @@ public sealed record DefinedGuestReply(string Guest, string Host)
 }
 
 /// <summary>An operation that any node accepts, whether the disks are in use or not.</summary>
-public abstract record DiskRequest
+public abstract record DiskRequest : IRoutedRequest
 {
     /// <summary>The disk's name, or the UUID of its image or top volume.</summary>
     [JsonIgnore]
-    public string Disk { get; init; } = "";
+    public string Disk { get; set; } = "";
 
     /// <summary>R24: the request id, which must stay the same on every retry; optional.</summary>
     public string? Request { get; init; }
@@ -135,8 +135,11 @@ public sealed record DiskTaskDetails(
     /// <summary>For an operation on a whole guest: whether it has changed anything.</summary>
     public bool? Changed { get; init; }
 
-    /// <summary>For an operation on a whole guest: that guest, or its clone.</summary>
+    /// <summary>For an operation on a whole guest: that guest, or its first clone.</summary>
     public DefinitionReply? Guest { get; init; }
+
+    /// <summary>For the cloning of a guest: the copies that are complete.</summary>
+    public IReadOnlyList<CloneReply>? Clones { get; init; }
 
     /// <summary>For a migration: the host that runs the guest now.</summary>
     public string? Host { get; init; }

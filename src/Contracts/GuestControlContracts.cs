@@ -39,6 +39,14 @@ public sealed record GuestSettingsRequest(
 
     /// <summary>The host from which the guest is evacuated. An empty text removes it.</summary>
     public string? Home { get; init; }
+
+    /// <summary>The guest's memory from its next start on.</summary>
+    public long? MemoryBytes { get; init; }
+
+    /// <summary>The number of its processors from its next start on.</summary>
+    public int? Cpus { get; init; }
+
+    internal bool ChangesDefinition => MemoryBytes is not null || Cpus is not null;
 }
 
 /// <summary>A node asks a guest's host to carry out the stop that the record wants.</summary>

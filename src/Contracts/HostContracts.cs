@@ -42,7 +42,8 @@ public sealed record HandOverReply(string From, int FromHostId, string To, int T
 public sealed record HostWishesRequest(int? Preference, bool? Maintenance);
 
 /// <param name="Note">A human-readable description of the current effect of the settings.</param>
-public sealed record HostWishesReply(int HostId, string Name, int Preference, bool Maintenance, string Note);
+/// <param name="Changed">False if the host already had these settings.</param>
+public sealed record HostWishesReply(int HostId, string Name, int Preference, bool Maintenance, string Note, bool Changed = true);
 
 /// <summary>The host whose key was replaced.</summary>
 public sealed record RekeyReply(int HostId, string Name);
@@ -59,7 +60,7 @@ public sealed record ConfirmDeadReply(int HostId, string Name, IReadOnlyList<int
 public sealed record FenceHostRequest(bool Force = false) : IVolumeGroupRequest<FenceHostReply>
 {
     /// <summary>The name or host id of the host to fence.</summary>
-    public string Host { get; init; } = "";
+    public string Host { get; set; } = "";
 
     /// <summary>Fence the host only if its fence agent reports that it is already off.</summary>
     public bool OnlyIfOff { get; init; }
@@ -92,7 +93,7 @@ public sealed record WithdrawReply(bool Withdrawn, string? Why = null)
     public bool HasStorage { get; init; }
 
     /// <summary>The runs that had ended on the host without a failure, which it could not record.</summary>
-    public IReadOnlyList<UnsavedStop> Stops { get; init; } = [];
+    public IReadOnlyList<UnsavedStop> Stops { get; set; } = [];
 }
 
 /// <param name="Down">Why a guest that should run is down; null if it was stopped on purpose.</param>

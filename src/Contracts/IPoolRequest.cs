@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace OvirtSpm.Contracts;
 
 /// <summary>A request to a pool. The HTTP API, the CLI and offline commands all use the same records.</summary>
-interface IPoolRequest
+interface IPoolRequest : IRoutedRequest
 {
     /// <summary>Any host can serve the request by reading the storage; it needs no SPM, lease or write.</summary>
     [JsonIgnore]

@@ -16,7 +16,7 @@ namespace OvirtSpm.Contracts;
 public abstract record LiveStep : IPoolRequest<LiveStepReply>
 {
     /// <summary>Id of the guest's task; it names the host and the operation.</summary>
-    public string Task { get; init; } = "";
+    public string Task { get; set; } = "";
 
     /// <summary>The UUIDs of the physical volumes that the guest's host sees. New volumes are placed on these; null for any.</summary>
     public IReadOnlyList<string>? Devices { get; init; }

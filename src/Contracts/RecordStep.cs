@@ -15,6 +15,9 @@ namespace OvirtSpm.Contracts;
 [JsonDerivedType(typeof(Delete), "delete")]
 [JsonDerivedType(typeof(SaveEdits), "saveEdits")]
 [JsonDerivedType(typeof(CheckUndefine), "checkUndefine")]
+[JsonDerivedType(typeof(CheckNames), "checkNames")]
+[JsonDerivedType(typeof(CheckRename), "checkRename")]
+[JsonDerivedType(typeof(Rename), "rename")]
 [JsonDerivedType(typeof(Claim), "claim")]
 [JsonDerivedType(typeof(Release), "release")]
 public abstract record RecordStep
@@ -22,7 +25,7 @@ public abstract record RecordStep
     /// <summary>H35: the step is refused unless this attempt has a claim on the guest.</summary>
     public Guid? Attempt { get; init; }
 
-    internal bool IsAudited => this is not (Read or Check or CheckUndefine or SaveEdits);
+    internal bool IsAudited => this is not (Read or Check or CheckUndefine or CheckNames or CheckRename or SaveEdits);
 
     public sealed record Read : RecordStep;
 
@@ -56,6 +59,15 @@ public abstract record RecordStep
 
     /// <summary>Changes nothing, and fails if this host would refuse to undefine the guest.</summary>
     public sealed record CheckUndefine : RecordStep;
+
+    /// <summary>Changes nothing, and fails if this host's libvirt has another guest with one of these names.</summary>
+    public sealed record CheckNames(IReadOnlyList<string> Names) : RecordStep;
+
+    /// <summary>Changes nothing, and fails if the guest could not have this name on this host, or would lose something here.</summary>
+    public sealed record CheckRename(string Name) : RecordStep;
+
+    /// <summary>Gives a blocked guest's volume and definition this name, and allows starts again.</summary>
+    public sealed record Rename(string Name) : RecordStep;
 
     /// <summary>Stores a claim in place of the given attempts, unless another one conflicts with it. The reply shows the outcome.</summary>
     public sealed record Claim(GuestClaim Wanted, IReadOnlyList<Guid> Replaces) : RecordStep;

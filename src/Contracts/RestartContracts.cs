@@ -46,7 +46,7 @@ public sealed record RestartReply(RestartOutcome Outcome, string Why = "")
     public string? StartsOn { get; init; }
 
     /// <summary>The other hosts that have the guest's disks.</summary>
-    public IReadOnlyList<DiskHolder> Holders { get; init; } = [];
+    public IReadOnlyList<DiskHolder> Holders { get; set; } = [];
 }
 
 /// <param name="Domain">The UUID of the domain in which that host has a disk.</param>

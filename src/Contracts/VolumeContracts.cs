@@ -119,7 +119,7 @@ public sealed record CheckVolumeRequest(string Volume) : IPoolRequest<CheckRepor
 /// <param name="PlannedBytes">A virtual size that QEMU is about to set. The request fails if a resize to it would be refused.</param>
 public sealed record RefreshVolumeRequest(long? PlannedBytes = null) : IPoolRequest<VolumeReply>
 {
-    public string Volume { get; init; } = "";
+    public string Volume { get; set; } = "";
 }
 
 /// <summary>Creates a volume. The caller chooses the UUID, which makes the request idempotent.</summary>
@@ -183,7 +183,7 @@ public sealed record ExtendVolumeRequest(
     long SizeBytes, int? HostId, ulong? Generation, ulong? Epoch, string? Request = null, IReadOnlyList<string>? Devices = null, bool ByPerson = false)
     : IPoolRequest<ExtendVolumeReply>
 {
-    public string Volume { get; init; } = "";
+    public string Volume { get; set; } = "";
 }
 
 /// <summary>The result of an extend. A host can load the segments without reading the metadata (R12).</summary>
@@ -212,7 +212,7 @@ public sealed record SegmentReply(string PvUuid, long PvOffsetBytes, long Length
 [JsonDerivedType(typeof(Pull), "pull-snapshot")]
 public abstract record VolumeChange : IPoolRequest<VolumeReply>, ITaskRequest
 {
-    public string Volume { get; init; } = "";
+    public string Volume { get; set; } = "";
 
     /// <summary>R24: the request id, which must stay the same on every retry; optional.</summary>
     public string? Request { get; init; }

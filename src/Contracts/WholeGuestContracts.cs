@@ -13,9 +13,33 @@ public abstract record GuestRequest : DiskRequest
     public const string Busy = "GUEST_BUSY";
 }
 
-/// <summary>Copies a stopped guest. The copy has new addresses and an empty TPM.</summary>
-/// <param name="Restart">Marks the copy for restarts.</param>
-public sealed record CloneGuestRequest(string Name, bool Restart = false) : GuestRequest;
+/// <summary>Copies a stopped guest, or a snapshot. A copy has new addresses, an empty TPM, and its own identity for cloud-init.</summary>
+/// <param name="Name">The name of the copy.</param>
+/// <param name="Restart">Marks each copy for restarts, unless its seed has a fixed address.</param>
+public sealed record CloneGuestRequest(string? Name = null, bool Restart = false) : GuestRequest
+{
+    /// <summary>The names of several copies.</summary>
+    public IReadOnlyList<string>? Names { get; init; }
+
+    /// <summary>Copies this snapshot of the guest, which may be running.</summary>
+    public string? Snapshot { get; init; }
+
+    /// <summary>Leaves a guest that already has one of the names as it is, instead of refusing the request.</summary>
+    public bool? IfAbsent { get; init; }
+
+    internal List<string> AllNames() => [.. (Names ?? []).Prepend(Name).OfType<string>().Select(name => name.Trim())];
+}
+
+/// <param name="Changed">It was created or marked.</param>
+/// <param name="HasFixedAddress">It has never run, and its seed would give it the address of its original.</param>
+public sealed record CloneReply(DefinitionReply Guest, bool Changed, bool HasFixedAddress)
+{
+    /// <summary>False if the guest existed already.</summary>
+    public bool IsNew { get; init; }
+}
+
+/// <summary>Renames a stopped guest, together with the disks and files that are named after it.</summary>
+public sealed record RenameGuestRequest(string Name) : GuestRequest;
 
 /// <param name="Disks">Also deletes its writable disks, except those that another guest uses.</param>
 /// <param name="Confirmed">The ids of the disks that the user has seen. If the guest has others, its disks are not deleted.</param>
@@ -30,7 +54,7 @@ public sealed record HoldGuestRequest(Guid Attempt) : GuestRequest;
 /// <param name="Command">The operation as a command of <c>spm</c>.</param>
 /// <param name="Domain">The UUID of the domain whose node on <paramref name="Host"/> runs the task.</param>
 /// <param name="Task">Null once the task has ended without knowing the outcome of its last step.</param>
-/// <param name="Copy">The name of a clone. A clone only reads the guest, so others with other names may run beside it.</param>
+/// <param name="Copy">The name of a single clone. It only reads the guest, so others with other names may run beside it.</param>
 public sealed record GuestClaim(string Kind, Guid Attempt, string Command, string Host, string Domain, string? Task, string? Copy = null);
 
 /// <inheritdoc cref="SnapshotDiskRequest"/>
@@ -49,7 +73,28 @@ public sealed record DeleteGuestSnapshotRequest(
 /// <param name="Unfit">Why a running host could not start the guest, by the host's name.</param>
 public sealed record GuestInfoReply(
     DefinitionReply Guest, IReadOnlyList<GuestDriveReply> Drives, IReadOnlyList<GuestSnapshotReply> Snapshots,
-    IReadOnlyDictionary<string, string> Unfit);
+    IReadOnlyDictionary<string, string> Unfit)
+{
+    /// <summary>Null unless the guest is running, and its host has answered.</summary>
+    public GuestRunReply? Run { get; init; }
+
+    /// <summary>The command that opens the console of a running guest.</summary>
+    public string? Console { get; init; }
+}
+
+/// <summary>What a running guest has now. Its definition may give it more or less at its next start.</summary>
+/// <param name="Macs">The MAC addresses of its network cards.</param>
+/// <param name="Agent"><c>answered</c>, <c>silent</c>, or <c>absent</c> if no guest agent is connected.</param>
+/// <param name="Addresses">The IP addresses that the agent reports, without those of the loopback and the link.</param>
+public sealed record GuestRunReply(
+    string Name, Guid Uuid, string Host, long MemoryBytes, int Cpus, IReadOnlyList<string> Macs, string Agent,
+    IReadOnlyList<string> Addresses)
+{
+    public const string Answered = "answered", Silent = "silent", Absent = "absent";
+
+    /// <summary><c>serial</c> or <c>display</c>; null if it has neither.</summary>
+    public string? ConsoleKind { get; init; }
+}
 
 /// <param name="Disk">The id of the pool's disk.</param>
 /// <param name="Name">The disk's name.</param>

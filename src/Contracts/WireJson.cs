@@ -4,14 +4,9 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace OvirtSpm.Contracts;
 
-/// <summary>The JSON format of requests and replies, in the API and in <c>--json</c> output.</summary>
+/// <summary>The format of <see cref="GeneratedJson"/> for any type, by reflection. Nodes and stored data use it.</summary>
 static class WireJson
 {
-    public static readonly JsonSerializerOptions Options = new(JsonSerializerDefaults.Web)
-    {
-        TypeInfoResolver = JsonTypeInfoResolver.Combine(GeneratedJson.Default, new DefaultJsonTypeInfoResolver()),
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
-        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-    };
+    public static readonly JsonSerializerOptions Options =
+        GeneratedJson.Format(new DefaultJsonTypeInfoResolver(), new JsonStringEnumConverter(JsonNamingPolicy.CamelCase));
 }

@@ -46,4 +46,13 @@ sealed class ChangeCache<TState, TValue>(Func<TState, TState, IReadOnlySet<int>?
     }
 
     public void Forget(Guid id) => kept.TryRemove(id, out _);
+
+    /// <summary>Drops a value unless a direct read has just confirmed it.</summary>
+    public void ForgetUnless(Guid id, Predicate<TValue> isConfirmed)
+    {
+        if (kept.TryGetValue(id, out var entry) && !isConfirmed(entry.Value))
+        {
+            Forget(id);
+        }
+    }
 }

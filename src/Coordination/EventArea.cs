@@ -5,6 +5,9 @@ namespace OvirtSpm.Coordination;
 /// <summary>The region of the LUN that stores the event log.</summary>
 sealed class EventArea(IControlArea controlArea)
 {
+    /// <summary>Two segments, because each request costs the storage's latency. It divides the size of the log.</summary>
+    const int ReadBytes = 2 * EventRing.SegmentBytes;
+
     ILeaseArea? area;
 
     public Guid Pool => controlArea.Superblock.Pool;
@@ -18,11 +21,14 @@ sealed class EventArea(IControlArea controlArea)
     public async Task<EventReading> ReadAsync()
     {
         var found = new List<EventBlock>();
-        var segment = new byte[EventRing.SegmentBytes];
-        for (var at = 0; at < EventRing.SizeBytes; at += segment.Length)
+        var piece = new byte[ReadBytes];
+        for (var at = 0; at < EventRing.SizeBytes; at += piece.Length)
         {
-            await Area.ReadAsync(at, segment);
-            found.AddRange(EventReading.Find(segment, Pool, at, SectorSize));
+            await Area.ReadAsync(at, piece);
+            for (var segment = 0; segment < piece.Length; segment += EventRing.SegmentBytes)
+            {
+                found.AddRange(EventReading.Find(piece.AsMemory(segment, EventRing.SegmentBytes), Pool, at + segment, SectorSize));
+            }
         }
         return EventReading.Of(found);
     }

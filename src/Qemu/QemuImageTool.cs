@@ -203,17 +203,7 @@ sealed class QemuImageTool(IExtentSpace space, IVolumeServer server, string scra
 
     /// <summary>Returns the QEMU file name that opens a qcow2 image without its backing chain.</summary>
     static string WithoutBacking(ServedLayers served, ImageLayer image) =>
-        "json:" + JsonSerializer.Serialize(new Dictionary<string, object?>
-        {
-            ["driver"] = "qcow2",
-            ["backing"] = null,
-            ["file"] = new Dictionary<string, object?>
-            {
-                ["driver"] = "nbd",
-                ["server"] = new Dictionary<string, string> { ["type"] = "unix", ["path"] = served.SocketOf(image) },
-                ["export"] = image.Volume,
-            },
-        });
+        "json:" + ServedImageNode.Of("qcow2", served.SocketOf(image), image.Volume, hasBacking: true).ToJsonString();
 
     public static string Name(VolumeFormat format) => format == VolumeFormat.Cow ? "qcow2" : "raw";
 

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using OvirtSpm.Formats.Foreign;
 
 namespace OvirtSpm.Qemu;
@@ -43,7 +43,7 @@ sealed class ServedFile : IAsyncDisposable
     /// <summary>
     /// The image's name on a tool's command line. It fixes the declared format and disables any backing file named in the header.
     /// </summary>
-    public string Address => "json:" + JsonSerializer.Serialize(Describe());
+    public string Address => "json:" + Describe().ToJsonString();
 
     /// <summary>The same image as a <c>--blockdev</c> argument for qemu-storage-daemon.</summary>
     public string Node
@@ -52,27 +52,15 @@ sealed class ServedFile : IAsyncDisposable
         {
             var node = Describe();
             node["node-name"] = NodeName;
-            return JsonSerializer.Serialize(node);
+            return node.ToJsonString();
         }
     }
 
-    Dictionary<string, object?> Describe()
+    JsonObject Describe()
     {
-        var node = new Dictionary<string, object?>
-        {
-            ["driver"] = QemuImageTool.Name(format),
-            ["read-only"] = true,
-            ["file"] = new Dictionary<string, object?>
-            {
-                ["driver"] = "nbd",
-                ["server"] = new Dictionary<string, string> { ["type"] = "unix", ["path"] = ExportName },
-                ["export"] = ExportName,
-            },
-        };
-        if (format is DiskFormat.Qcow2 or DiskFormat.Vmdk)
-        {
-            node["backing"] = null;
-        }
+        var hasBacking = format is DiskFormat.Qcow2 or DiskFormat.Vmdk;
+        var node = ServedImageNode.Of(QemuImageTool.Name(format), ExportName, ExportName, hasBacking);
+        node["read-only"] = true;
         return node;
     }
 

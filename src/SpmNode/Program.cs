@@ -7,5 +7,4 @@ if (args is ["status" or "complete" or "disk" or "volume" or "snapshot" or "gues
 {
     AppContext.SetSwitch("System.Diagnostics.Metrics.Meter.IsSupported", false);
 }
-OvirtSpm.Terminal.PlainConsole.Use();
 return await OvirtSpm.SpmNode.Cli.SpmCommand.RunAsync(args);

@@ -7,14 +7,16 @@ using OvirtSpm.Storage.LvmThin;
 namespace OvirtSpm.SpmNode;
 
 /// <summary>
-/// The registry of storage kinds. Outside their own projects, only this class, the demo and the benchmarks refer to their types.
+/// The port to the storage kinds, which only the <see cref="FullProgram"/> has. Outside their own projects, only this class, the demo and
+/// the benchmarks refer to their types.
 /// </summary>
 static class StorageKinds
 {
     /// <summary>
     /// The first kind is the default. Addresses are matched in reverse order, because the earlier kinds accept more of them.
     /// </summary>
-    public static readonly IReadOnlyList<IStorageKind> All = [new BlockKind(), new DirectoryKind(), new BtrfsKind(), new LvmThinKind()];
+    public static IReadOnlyList<IStorageKind> All => FullProgram.IsLinked ? field ??= Create()
+        : throw new InvalidOperationException("the command accesses the storage, but it was not routed to the full program.");
 
     /// <exception cref="Refusal">The address is a directory with no domain, or with several.</exception>
     public static DomainPlace Find(DomainAddress address) =>
@@ -49,4 +51,6 @@ static class StorageKinds
         return place is null
             ? TokenClient.OfUser(target.Url!) : wait is null ? place.OpenReader() : place.OpenOffline(parsed.GetValue(wait));
     }
+
+    static IStorageKind[] Create() => [new BlockKind(), new DirectoryKind(), new BtrfsKind(), new LvmThinKind()];
 }

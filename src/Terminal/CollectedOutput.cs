@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace OvirtSpm.Terminal;
 
 /// <summary>The tables and JSON of a command that runs once per domain, kept to be printed together.</summary>
@@ -9,7 +11,7 @@ sealed class CollectedOutput
 
     public List<(string[] Columns, List<string[]> Rows)> Tables { get; } = [];
 
-    public object? Json { get; set; }
+    public JsonNode? Json { get; set; }
 
     public CheckReport? Report { get; set; }
 }

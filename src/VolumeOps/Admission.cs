@@ -59,6 +59,13 @@ sealed class Admission(IAdmittedPool pool, IRequestLog log)
         await RememberNamesAsync(await TryResolveAsync(reference));
     }
 
+    /// <summary>H9: only a node asks for this, so the rules that keep users from guest volumes do not apply.</summary>
+    public Task<VolumeReply> RenameGuestVolumeAsync(VolumeInfo volume, string name, Func<VolumeChange, Task<VolumeReply>> act)
+    {
+        var rename = new VolumeChange.Rename(name + GuestLabel.Suffix, Unique: true) { Volume = volume.Name };
+        return names.RunAsync(rename, volume, () => act(rename));
+    }
+
     static bool MayEndName(IPoolRequest request) => request is DeleteVolumeRequest or ForgetTemplateRequest or LiveStep.Departure
         or LiveStep.Join or VolumeChange.Rename or VolumeChange.Merge or VolumeChange.Collapse or VolumeChange.Revert
         or VolumeChange.DeleteSnapshot or VolumeChange.Set { Description: not null } or CreateVolumeRequest { Replaces: not null };

@@ -24,6 +24,14 @@ static class ManualSection
         .. Blocks(page, heading).SelectMany(block => Regex.Split(block, @"^\$ ", RegexOptions.Multiline).Skip(1)).Select(Example.Parse),
     ];
 
+    /// <summary>The commands that lead from a LUN to a protected guest, without their comments.</summary>
+    public static List<string> ReadmeCommands()
+    {
+        var section = File.ReadAllText(Clone.At("README.md")).Split("\n## From a LUN to a protected guest\n")[1];
+        var lines = Regex.Split(section.Split("```")[1].Trim(), @"(?<!\\)\n");
+        return [.. lines.Select(line => Example.Parse(line).Command)];
+    }
+
     public static string Script(string page, string heading) =>
         string.Join('\n', Examples(page, heading).Select(example => example.Command));
 }

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OvirtSpm.Contracts;
 using OvirtSpm.Coordination.Hosts;
-using OvirtSpm.EndToEnd;
+using OvirtSpm.EndToEnd.Sanlock;
 using OvirtSpm.Linux;
 using OvirtSpm.Node.Offline;
 using OvirtSpm.Node.Startup;

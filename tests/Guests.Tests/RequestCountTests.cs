@@ -89,6 +89,52 @@ public sealed class RequestCountTests(ITestOutputHelper output)
         Assert.Equal(DefinitionReply.Running, Assert.Single(List(site, world.Spm)).State);
     }
 
+    [Fact]
+    public void H18_a_read_of_one_guest_costs_the_next_list_nothing_unless_it_finds_damage()
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
+        var (world, spm) = (site.World, site.World.Spm);
+        Register(site, number: 0);
+        var volume = Assert.Single(List(site, spm)).Volume;
+        var usual = CountList();
+
+        site.Step(spm, new Find("vm"));
+        Assert.Equal(usual, CountList());
+
+        var group = PoolDomain.OpenAsync(world.Lun).Result.Group;
+        var start = VolumeExtension.Segments(group, group.Find(volume)!)[0].PvOffsetBytes;
+        world.Lun.Poke(start, new byte[512]);
+        world.Lun.Poke(start + Records.GuestRecord.HalfBytes, new byte[512]);
+        site.Step(spm, new Find("vm"));
+        Assert.Equal(DefinitionReply.Damaged, Assert.Single(List(site, spm)).State);
+
+        int CountList()
+        {
+            var before = world.Requests;
+            List(site, spm);
+            return world.Requests - before;
+        }
+    }
+
+    /// <summary>The whole pool runs on the test's thread, and parsing allocates several times the size of the XML.</summary>
+    [Fact]
+    public void A_question_about_all_guests_parses_no_definition_again()
+    {
+        using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
+        var host = site.World.Spm;
+        var devices = string.Concat(Enumerable.Range(1, 2000).Select(index => $"<controller type='pci' index='{index}'/>"));
+        Register(site, number: 0, devices);
+        List(site, host);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.True(Assert.Single(List(site, host)).Restart);
+        Assert.NotNull(Assert.Single(Assert.Single(site.Step(host, new Users("")).Users!).Disks).Volume);
+        var asked = GC.GetAllocatedBytesForCurrentThread();
+        DomainXml.ParseElement($"<devices>{devices}</devices>");
+
+        Assert.InRange(asked - before, 0, GC.GetAllocatedBytesForCurrentThread() - asked);
+    }
+
     static int CountRestartRequests(int guestCount)
     {
         using var site = new GuestSite(GuestWorld.StartedEmpty(inDirectory: false));
@@ -196,11 +242,11 @@ public sealed class RequestCountTests(ITestOutputHelper output)
     }
 
     /// <summary>Guest 0 is the site's <c>vm</c>.</summary>
-    static void Register(GuestSite site, int number)
+    static void Register(GuestSite site, int number, string devices = "")
     {
         var disk = $"{new Guid(number + 1, 0xd15, 0x4000, new byte[8])}";
         Ask(site, new CreateVolumeRequest(disk, Image: disk, 1 << 20, "raw", $"disk{number}"));
-        var xml = GuestSite.Xml("", disk, os: "<os/>");
+        var xml = GuestSite.Xml("", disk, os: "<os/>").Replace("</devices>", $"{devices}</devices>");
         if (number > 0)
         {
             xml = xml.Replace(">vm<", $">vm{number}<").Replace(GuestSite.Uuid, $"{new Guid(number, 0x777, 0x4000, new byte[8])}");

@@ -206,6 +206,11 @@ sealed class ScriptedLibvirt(GuestWorld world, string root) : ILibvirtDomains
 
     public Task ThawAsync(Guid guest) => Agent.ThawAsync();
 
+    /// <summary>What each guest's agent answers to a query of its interfaces.</summary>
+    public Func<Guid, Task<string>> Interfaces { get; set; } = _ => Task.FromResult("");
+
+    public Task<string> InterfacesAsync(Guid guest) => Interfaces(guest);
+
     public void Define(DomainXml domain)
     {
         if ($"{domain.Root}".Contains("machine=\"q35\"") && domain.Disks.Any(disk => disk.Target == "hda"))

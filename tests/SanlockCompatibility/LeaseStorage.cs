@@ -67,7 +67,8 @@ internal sealed class LeaseStorage : IDisposable
         string[] geometry = ["-Z", $"{storage.SectorSize}", "-A", "1M", "-o", $"{ioTimeoutSeconds}"];
         foreach (var area in new[] { ("-s", storage.Lockspace(0)), ("-r", storage.SdmResource), ("-r", storage.ShrResource) })
         {
-            Assert.Contains("init done 0", (await EndToEnd.SanlockTool.DirectAsync(["init", area.Item1, area.Item2, .. geometry])).Text);
+            var (_, text) = await EndToEnd.Sanlock.SanlockTool.DirectAsync(["init", area.Item1, area.Item2, .. geometry]);
+            Assert.Contains("init done 0", text);
         }
 
         return storage;

@@ -1,4 +1,4 @@
-using OvirtSpm.EndToEnd;
+using OvirtSpm.EndToEnd.Sanlock;
 
 namespace OvirtSpm.SanlockCompatibility;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using OvirtSpm.EndToEnd;
+using OvirtSpm.EndToEnd.Sanlock;
 
 namespace OvirtSpm.SanlockCompatibility;
 

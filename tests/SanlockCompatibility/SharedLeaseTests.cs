@@ -1,4 +1,4 @@
-using OvirtSpm.EndToEnd;
+using OvirtSpm.EndToEnd.Sanlock;
 using OvirtSpm.Leases.HostId;
 using OvirtSpm.Leases.Resource;
 

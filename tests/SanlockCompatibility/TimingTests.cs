@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using OvirtSpm.EndToEnd;
+using OvirtSpm.EndToEnd.Sanlock;
 using OvirtSpm.Leases;
 
 namespace OvirtSpm.SanlockCompatibility;

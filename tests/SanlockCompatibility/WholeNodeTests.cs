@@ -1,5 +1,5 @@
 using OvirtSpm.Contracts;
-using OvirtSpm.EndToEnd;
+using OvirtSpm.EndToEnd.Sanlock;
 
 namespace OvirtSpm.SanlockCompatibility;
 

@@ -96,7 +96,7 @@ public partial class ArchitectureTests
         "References Records Watches Host Live Attachments Store Saves Runs Definitions Restarts Migrations Control Requests Libvirt")]
     [InlineData("Node", "Events Roles Mesh Auth Hosting Metrics")]
     [InlineData("Tools", "Demo Bench Commands")]
-    [InlineData("Workflows", "Context Domains Disks Backups Hosts WholeGuests Imports Ovirt")]
+    [InlineData("Workflows", "Context Domains Disks Backups Hosts Seeds WholeGuests Imports Ovirt")]
     // The node and the gateway run the first three, so they cannot use a command or its routing.
     [InlineData("SpmNode", "Settings Gateway Composition Domains Manual Setup GuestCommands Cli")]
     public void A_folder_uses_only_folders_below_it(string project, string folders)

@@ -47,7 +47,7 @@ public sealed partial class ReferenceTests
         written.AddRange(required.Select(option => $"{option} is required"));
         Same(
             "commands, options or arguments", "the table of that group",
-            SpmVerb.All.Where(verb => !verb.IsGroup && IsShown(verb)).SelectMany(Lines), written,
+            SpmVerb.All.Where(verb => !verb.IsGroup && IsShown(verb) && !IsBenchmark(verb)).SelectMany(Lines), written,
             line => $"{line}{(Help(line) is { } help ? $"   (--help: {help})" : "")}");
     }
 
@@ -176,6 +176,9 @@ public sealed partial class ReferenceTests
             }
         }
     }
+
+    /// <summary>They are for developers, and only their help describes their options.</summary>
+    static bool IsBenchmark(SpmVerb verb) => verb.Name.StartsWith("bench ", StringComparison.Ordinal);
 
     static bool IsShown(SpmVerb verb)
     {

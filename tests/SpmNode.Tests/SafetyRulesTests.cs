@@ -27,15 +27,13 @@ public partial class SafetyRulesTests
     }
 
     [Fact]
-    public void Every_test_and_mutant_that_the_page_names_exists()
+    public void Every_test_that_the_page_names_exists()
     {
         var (page, tests) = (Text, Sources("tests").Select(File.ReadAllText).ToList());
         var missing = NamedTest().Matches(page)
             .Where(named => !tests.Exists(text => text.Contains($"class {named.Groups[1]}") && text.Contains($" {named.Groups[2]}(")))
-            .Concat(NamedMutant().Matches(page).Where(named => !tests.Exists(text => text.Contains($"(\"{named.Groups[1]}\", \""))))
             .Select(named => named.Value).ToList();
         Assert.NotEmpty(NamedTest().Matches(page));
-        Assert.NotEmpty(NamedMutant().Matches(page));
         Assert.True(missing.Count == 0, $"{Page} names tests that are not there:\n{string.Join('\n', missing)}");
     }
 
@@ -123,7 +121,4 @@ public partial class SafetyRulesTests
 
     [GeneratedRegex(@"`(\w+(?:Tests|Properties))\.(\w+)`")]
     private static partial Regex NamedTest();
-
-    [GeneratedRegex(@"\bmutant\s+`([a-z-]+)`")]
-    private static partial Regex NamedMutant();
 }

@@ -15,11 +15,7 @@ public sealed class CommandCoverageTests
             "image info", "image end", "image check", "image map", "metadata check", "lease show", "lease list", "journal show",
             "task list", "task show", "task wait", "host list", "access list", "guest list", "disk info", "guest info",
         ],
-        ["creates a pool of its own"] =
-        [
-            "demo", "bench disk", "bench live", "bench pool", "bench extend", "bench image", "bench lease", "bench failover",
-            "bench messages", "bench site", "bench transfer",
-        ],
+        ["creates a pool of its own"] = ["demo"],
         ["runs when the walk sets up its hosts"] = ["domain create", "node", "gateway"],
         ["changes systemd's and lvm2's settings, which the hosts share"] = ["init", "join", "host setup", "domain attach", "domain detach"],
         ["needs a domain that no node uses before or afterwards"] = ["domain adopt", "domain release", "domain remove"],

@@ -26,7 +26,7 @@ public sealed class WalkTests
         var missing = Prerequisites.Missing(platform);
         Assert.SkipWhen(missing is not null, $"the walk needs {missing}; run ./spm test as root on Debian");
         var (exitCode, output, errors) = Tool.Start([WalkCommand.Executable, "walk", .. options.Split(' ')]).Finish();
-        Assert.True(exitCode == 0, $"{output}\n{errors}");
+        Assert.True(exitCode == 0, $"walk {options} exited with {exitCode}; {Hang.Load()}\n{output}\n{errors}");
         TestContext.Current.TestOutputHelper?.WriteLine(output);
     }
 }

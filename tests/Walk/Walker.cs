@@ -123,8 +123,10 @@ sealed class Walker(Pool pool, TimeSpan patience)
                 return;
             }
             calmSince = pool.IsFailing ? Transcript.Elapsed : calmSince;
-            Fault.Unless(Transcript.Elapsed - calmSince < patience,
-                $"still waiting after {patience.TotalSeconds} s without a failure:\n{Retry.Pending}");
+            if (Transcript.Elapsed - calmSince >= patience)
+            {
+                throw new Fault($"still waiting after {patience.TotalSeconds} s without a failure:\n{Retry.Pending}\n{Hang.Describe()}");
+            }
         }
     }
 }

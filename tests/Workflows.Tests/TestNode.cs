@@ -67,6 +67,9 @@ sealed class TestNode : INodeService
     /// <summary>Delays a short change that the API has already admitted.</summary>
     public Func<IPoolRequest, Task> BeforeChange { get; set; } = _ => Task.CompletedTask;
 
+    /// <summary>Runs before each request that only reads the domain.</summary>
+    public Func<IPoolRequest, Task> BeforeRead { get; set; } = _ => Task.CompletedTask;
+
     /// <summary>The kind of storage that the node's status reports.</summary>
     public string Kind { get; set; } = "block";
 
@@ -198,6 +201,7 @@ sealed class TestNode : INodeService
         }
         if (request.OnlyReads)
         {
+            await BeforeRead(request);
             var read = await reader.AskAsync(request, progress, stop);
             // The reader does not report a disk's writer.
             if (read is SnapshotsReply disk && Active.Exists(one => one.Volume == disk.Volume))

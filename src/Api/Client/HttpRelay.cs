@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.AspNetCore.Http;
 
 namespace OvirtSpm.Api.Client;
@@ -27,11 +28,21 @@ static class HttpRelay
         }
         request.Headers.Add(Access.CallerHeader, caller.ToHeader(Operators.AddressOf(context)));
         request.Headers.Add(Access.TransportHeader, Access.TransportOf(context));
+        if (Tunnel.IsRequested(context))
+        {
+            Tunnel.AskForUpgrade(request);
+        }
         return request;
     }
 
     public static async Task AnswerAsync(HttpContext context, HttpResponseMessage response)
     {
+        if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
+        {
+            await using var stream = await response.Content.ReadAsStreamAsync(context.RequestAborted);
+            await Tunnel.ServeAsync(context, stream, context.RequestAborted);
+            return;
+        }
         var answer = context.Response;
         answer.StatusCode = (int)response.StatusCode;
         var headers = response.Headers.Concat(response.Content.Headers);

@@ -55,9 +55,14 @@ sealed class NodeCalls : IDisposable
     /// <summary>Turns a connection into a stream in both directions.</summary>
     public async Task<Stream> UpgradeAsync(string path, CancellationToken stop)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Get, path) { Headers = { Connection = { "Upgrade" } } };
-        request.Headers.Upgrade.Add(new("spm"));
-        var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, stop);
+        HttpRequestMessage NewRequest()
+        {
+            var request = new HttpRequestMessage(HttpMethod.Get, path);
+            Tunnel.AskForUpgrade(request);
+            return request;
+        }
+
+        var response = await SendAsync(NewRequest, sentOn: _ => { }, streams: true, stop);
         if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
         {
             return await response.Content.ReadAsStreamAsync(stop);
@@ -238,7 +243,7 @@ sealed class NodeCalls : IDisposable
         try
         {
             using var limit = new CancellationTokenSource(NodeSocket.AnswerLimit);
-            status = await http.GetFromJsonAsync<StatusReply>("v1/status", WireJson.Options, limit.Token);
+            status = await http.GetFromJsonAsync("v1/status", GeneratedJson.Of<StatusReply>(), limit.Token);
         }
         catch (Exception unknown) when (unknown is HttpRequestException or SocketException or JsonException or OperationCanceledException or NotSupportedException)
         {
@@ -254,7 +259,7 @@ sealed class NodeCalls : IDisposable
     {
         try
         {
-            if (await response.Content.ReadFromJsonAsync<ErrorReply>(WireJson.Options) is { } error
+            if (await response.Content.ReadFromJsonAsync(GeneratedJson.Of<ErrorReply>()) is { } error
                 && Enum.TryParse<RefusalCode>(error.Code, ignoreCase: true, out var code))
             {
                 return new Refusal(code, error.Error)

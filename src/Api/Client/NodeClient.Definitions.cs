@@ -7,6 +7,10 @@ sealed partial class NodeClient
     public Task<IReadOnlyList<DefinitionReply>> DefinitionsAsync(bool all = false) =>
         SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, all ? "v1/definitions?all=true" : "v1/definitions");
 
+    /// <summary>The rows of <c>DefinitionsAsync(all: true)</c> that have this name. An older node returns all.</summary>
+    public Task<IReadOnlyList<DefinitionReply>> VerdictsAsync(string name) =>
+        SendAsync<IReadOnlyList<DefinitionReply>>(HttpMethod.Get, $"v1/definitions?all=true&name={Uri.EscapeDataString(name)}");
+
     /// <summary>Stores a guest's definition, NVRAM and TPM state in the pool. The call is idempotent.</summary>
     /// <param name="guest">The name or UUID of a domain that libvirt knows on the node's host, or the name in the XML.</param>
     /// <param name="restart">Sets or removes the mark for restarts; null keeps it.</param>
@@ -35,13 +39,21 @@ sealed partial class NodeClient
     public Task<IReadOnlyList<GuestSnapshotReply>> GuestSnapshotsAsync(string guest) =>
         SendAsync<IReadOnlyList<GuestSnapshotReply>>(HttpMethod.Get, $"{Definition(guest)}/snapshots");
 
+    /// <inheritdoc cref="Http.IGuestCommands.RunsAsync"/>
+    public Task<IReadOnlyList<GuestRunReply>> GuestRunsAsync(string? guest) => SendAsync<IReadOnlyList<GuestRunReply>>(
+        HttpMethod.Get, guest is null ? "v1/guest-runs" : $"v1/guest-runs?guest={Uri.EscapeDataString(guest)}");
+
+    /// <inheritdoc cref="Http.IWholeGuests.RunsAsync"/>
+    public Task<IReadOnlyList<GuestRunReply>> AllGuestRunsAsync() =>
+        SendAsync<IReadOnlyList<GuestRunReply>>(HttpMethod.Get, "v1/guest-runs?all=true");
+
     public Task<RecordStepReply> RecordStepAsync(string guest, RecordStep step) =>
         SendAsync<RecordStepReply>(HttpMethod.Post, $"{Definition(guest)}/steps", step, once: true);
 
     /// <inheritdoc cref="HoldGuestRequest"/>
     public Task HoldAsync(HoldGuestRequest request)
     {
-        var (method, path, body) = Http.DiskRoutes.CallOf(request);
+        var (method, path, body) = Http.DiskChangeRoutes.CallOf(request);
         return SendAsync<TaskReply>(method, path, body, once: true);
     }
 

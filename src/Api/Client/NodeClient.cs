@@ -141,7 +141,7 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<TaskReply> BeginAsync(DiskRequest request)
     {
-        var (method, path, body) = DiskRoutes.CallOf(request);
+        var (method, path, body) = DiskChangeRoutes.CallOf(request);
         return SendAsync<TaskReply>(method, path, body, later: true);
     }
 
@@ -321,6 +321,9 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
     public Task<TaskReply> FinishBackupAsync(string task) => SendAsync<TaskReply>(HttpMethod.Post, $"v1/guest-tasks/{Uri.EscapeDataString(task)}/finish");
 
+    /// <summary>Opens a connection to the NBD server of a backup, on the host of its task.</summary>
+    public Task<Stream> OpenBackupAsync(string task, CancellationToken stop) => calls.UpgradeAsync($"{TaskPath(task)}/nbd", stop);
+
     public Task<IReadOnlyList<BackupAgeReply>> BackupAgesAsync() => SendAsync<IReadOnlyList<BackupAgeReply>>(HttpMethod.Get, "v1/backups");
 
     public Task<BackupAgeReply[]> ReportAsync(BackupReport report) => SendAsync<BackupAgeReply[]>(HttpMethod.Post, "v1/backups", report);
@@ -394,7 +397,7 @@ sealed partial class NodeClient : IPeerNode, IDisposable
 
         HttpRequestMessage NewRequest()
         {
-            var content = body is null ? null : JsonContent.Create(body, options: WireJson.Options);
+            var content = body is null ? null : JsonContent.Create(body, GeneratedJson.Of<object>());
             var request = new HttpRequestMessage(method, path) { Content = content };
             if (later)
             {
@@ -405,6 +408,6 @@ sealed partial class NodeClient : IPeerNode, IDisposable
     }
 
     Task<T> AskAsync<T>(string path, Func<HttpRequestMessage> ask, bool once = false) => calls.AskAsync(path, ask, async content =>
-        JsonSerializer.Deserialize<T>(await content.ReadAsByteArrayAsync(), WireJson.Options) ?? throw Refusal.Unavailable(
+        JsonSerializer.Deserialize(await content.ReadAsByteArrayAsync(), GeneratedJson.Of<T>()) ?? throw Refusal.Unavailable(
             $"{calls.Node}{path} returned an empty response."), once);
 }

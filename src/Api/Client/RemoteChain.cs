@@ -22,7 +22,7 @@ sealed class RemoteChain(NodeClient spm, string id, long extentBytes, IReadOnlyL
         // If the departure itself has failed, the first read over HTTP reports that.
         if (await Refusal.OrNullAsync(() => spm.ShareMemoryAsync(id, memory.Address)) is { IsShared: true })
         {
-            Buffers = memory.Memory[..CopyPipeline.BufferBytes];
+            Buffers = memory.BuffersFor(CopyPipeline.BufferBytes);
         }
     }
 

@@ -28,7 +28,8 @@ sealed class RemoteTransfer(
     {
         await using var disk = await open(file, stop);
         var runs = await disk.RunsAsync(stop);
-        return await UploadAsync(new UploadRequest(file.VirtualSizeBytes, request), progress, stop, async sender =>
+        var upload = new UploadRequest(file.VirtualSizeBytes, request);
+        return await UploadAsync(upload, DiskPiece.DataBytes(runs), progress, stop, async sender =>
         {
             await sender.SendMissingAsync(runs, disk.ReadAsync);
             await sender.CompleteAsync();
@@ -39,7 +40,7 @@ sealed class RemoteTransfer(
     /// <param name="whole">The same image, once it is complete and has passed every check. If that fails, the upload is cancelled.</param>
     public Task<VolumeReply> ImportAsync(
         CreateVolumeRequest request, ArrivingImage image, Task<ImageSource> whole, IProgress<double> progress, CancellationToken stop) =>
-        UploadAsync(new UploadRequest(image.VirtualSizeBytes, request), progress, stop, async sender =>
+        UploadAsync(new UploadRequest(image.VirtualSizeBytes, request), dataBytes: null, progress, stop, async sender =>
         {
             await SendArrivingAsync(sender, image, whole);
             var file = await whole;
@@ -133,7 +134,7 @@ sealed class RemoteTransfer(
             {
                 var runs = (await spm.ExtentsAsync(transfer.Transfer))
                     .Select(extent => new DiskRun(extent.Start, extent.Length, extent.Zero, extent.Same ?? false)).ToList();
-                await channel.TryOpenAsync(memory);
+                await channel.TryOpenAsync(memory, DiskPiece.DataBytes(runs));
                 var source = new DiskReader(transfer.SizeBytes, runs, channel.GetAsync, channel.Buffers);
                 await (asQcow2
                     ? DiskCopy.ToQcow2FileAsync(source, file, isIncrement: since is not null, progress, stop)
@@ -149,9 +150,10 @@ sealed class RemoteTransfer(
         });
     }
 
+    /// <param name="dataBytes">See <see cref="TransferChannel.TryOpenAsync"/>.</param>
     /// <param name="send">Sends the data and returns when the SPM has acknowledged all of it. It is called again after a failover.</param>
     Task<VolumeReply> UploadAsync(
-        UploadRequest request, IProgress<double> progress, CancellationToken stop, Func<UploadSender, Task> send) =>
+        UploadRequest request, long? dataBytes, IProgress<double> progress, CancellationToken stop, Func<UploadSender, Task> send) =>
         new FailoverWait([asked], progress, stop).RunAsync(request.Volume.Request ?? ids.Next(), async id =>
         {
             await using var spm = await LeaderAsync();
@@ -163,7 +165,7 @@ sealed class RemoteTransfer(
                 // R24: a repeated request finds its upload complete.
                 if (transfer.State != "done")
                 {
-                    await channel.TryOpenAsync(memory);
+                    await channel.TryOpenAsync(memory, dataBytes);
                     await using var sender = new UploadSender(channel, request.SizeBytes, progress, stop);
                     await send(sender);
                 }

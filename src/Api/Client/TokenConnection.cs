@@ -90,7 +90,7 @@ sealed class TokenConnection : DelegatingHandler
     {
         try
         {
-            return await response.Content.ReadFromJsonAsync<AuthorityReply>(WireJson.Options) is { Certificate.Length: > 0 } reply
+            return await response.Content.ReadFromJsonAsync(GeneratedJson.Of<AuthorityReply>()) is { Certificate.Length: > 0 } reply
                 ? X509Certificate2.CreateFromPem(reply.Certificate) : null;
         }
         catch (Exception other) when (other is JsonException or CryptographicException)

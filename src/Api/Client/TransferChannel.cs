@@ -8,15 +8,15 @@ namespace OvirtSpm.Api.Client;
 /// <param name="asked">The node that the command was addressed to.</param>
 sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply transfer) : IAsyncDisposable
 {
-    ISharedMemory? memory;
     string? channel;
 
     /// <summary>The buffers for a <see cref="CopyPipeline"/>; empty unless the channel is open.</summary>
-    public Memory<byte> Buffers => memory?.Memory ?? default;
+    public Memory<byte> Buffers { get; private set; }
 
     /// <param name="shared">The caller must keep it until the channel has been disposed.</param>
+    /// <param name="dataBytes">How much data will be transferred; null if that is unknown.</param>
     /// <returns>False if the node is on another host or cannot reach the volume.</returns>
-    public async Task<bool> TryOpenAsync(ISharedMemory? shared)
+    public async Task<bool> TryOpenAsync(ISharedMemory? shared, long? dataBytes = null)
     {
         if (shared is null)
         {
@@ -25,7 +25,7 @@ sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply tra
         try
         {
             channel = (await asked.OpenChannelAsync(transfer.Transfer, shared.Address)).Channel;
-            memory = shared;
+            Buffers = shared.BuffersFor(dataBytes ?? transfer.SizeBytes);
             return true;
         }
         catch (Refusal)
@@ -47,7 +47,7 @@ sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply tra
     public async ValueTask DisposeAsync()
     {
         var open = channel;
-        (channel, memory) = (null, null);
+        (channel, Buffers) = (null, default);
         if (open is not null)
         {
             // The node also closes a channel whose memory is gone.
@@ -58,7 +58,7 @@ sealed class TransferChannel(NodeClient asked, NodeClient spm, TransferReply tra
     /// <returns>Null if the piece's data is not in the shared memory.</returns>
     int? OffsetOf(DiskPiece piece)
     {
-        if (memory is null)
+        if (Buffers.IsEmpty)
         {
             return null;
         }

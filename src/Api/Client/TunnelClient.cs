@@ -37,6 +37,7 @@ sealed class TunnelClient : IDisposable
     public void Dispose() => calls.Dispose();
 
     Task<T> AskAsync<T>(HttpMethod method, string path, TunnelRequest? body) => calls.AskAsync(path,
-        () => new(method, path) { Content = body is null ? null : JsonContent.Create(body, options: WireJson.Options) },
-        async content => await content.ReadFromJsonAsync<T>(WireJson.Options) ?? throw new JsonException("it is empty."), once: true);
+        () => new(method, path) { Content = body is null ? null : JsonContent.Create(body, GeneratedJson.Of<TunnelRequest>()) },
+        async content => await content.ReadFromJsonAsync(GeneratedJson.Of<T>()) ?? throw new JsonException("it is empty."),
+        once: true);
 }

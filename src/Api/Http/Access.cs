@@ -17,6 +17,9 @@ sealed class Access(ICallers callers, IMembers? members = null, IRemoteAuth? aut
     /// <summary>Names the user for whom a node sends a request on its own host. Only an admin's is used, so it grants nothing.</summary>
     public const string OnBehalfHeader = "Spm-On-Behalf-Of";
 
+    /// <summary>Shows the setting <c>restartGuests</c> in the reply of <c>/healthz</c>, for a host that is not yet a member.</summary>
+    public const string RestartsHeader = "Spm-Restart-Guests";
+
     /// <summary>The transport of the client of a relayed request. It is trusted only from the gateway.</summary>
     public const string TransportHeader = "Spm-Transport";
 

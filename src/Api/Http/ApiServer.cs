@@ -93,7 +93,7 @@ static class ApiServer
         MapReading(app, node, hasGateway: settings.Gateway is not null);
         HealthRoutes.Map(app, node, settings);
         var (saved, attempts) = (new SavedMemoryGuard(node, settings.Disks), new AttemptGate(node));
-        PoolRoutes.Map(app, node, saved, attempts);
+        PoolEndpoints.Map(app, node, saved, attempts);
         MapLocal(app, node, saved);
         MapHosts(app, node);
         AccessRoutes.Map(app, node, settings.RemoteAuth);
@@ -147,8 +147,12 @@ static class ApiServer
             return IsFromHost(http) ? hosts : [.. hosts.Select(host => host.ForUser(hasGateway && host.HostId == 0))];
         });
         app.MapGet("/metrics", Role.Metrics, () => Results.Text(node.Metrics(), "text/plain; version=0.0.4; charset=utf-8"));
-        app.MapGet("/healthz", Role.None, () =>
+        app.MapGet("/healthz", Role.None, (HttpContext http) =>
         {
+            if (node.RestartsGuests)
+            {
+                http.Response.Headers[Access.RestartsHeader] = "true";
+            }
             var status = node.Status();
             return status.LeaseMarginSeconds > 0
                 ? Results.Text("ok\n")

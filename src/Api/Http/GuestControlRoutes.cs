@@ -32,6 +32,9 @@ interface IGuestCommands : IGuestPeer
 
     /// <param name="guest">A guest whose needs are compared with this host.</param>
     Task<HostLoadReply> LoadAsync(string? guest);
+
+    /// <param name="guest">The name of a registered guest; null for all guests of this host that write to this domain.</param>
+    Task<IReadOnlyList<GuestRunReply>> RunsAsync(string? guest);
 }
 
 /// <summary>H9: only the steps have XML or firmware state, so an operator may start and stop a guest.</summary>
@@ -49,10 +52,24 @@ static class GuestControlRoutes
             return await Control().StartAsync(guest, asked with { NeedsAdmission = caller.Role < Role.Admin });
         }
 
+        async Task<DefinitionReply> SetAsync(Caller caller, string guest, GuestSettingsRequest asked)
+        {
+            if (service is null || !asked.ChangesDefinition)
+            {
+                return await Control().SetAsync(guest, asked);
+            }
+            await service.FetchEditsAsync(caller, guest);
+            var reply = await Control().SetAsync(guest, asked);
+            var warnings = await Task.WhenAll(service.PushRevisionAsync(caller, $"{reply.Uuid}"), service.CheckMemoryAsync(caller, reply));
+            return reply with { Warnings = [.. (reply.Warnings ?? []).Union(warnings.SelectMany(some => some))] };
+        }
+
         app.MapGet(Guest, Role.Viewer, (string guest, HttpRequest http) => Guests().GetAsync(DiskRoutes.Who(http), guest));
         app.MapGet($"{Guest}/snapshots", Role.Viewer, (string guest, HttpRequest http) =>
             Guests().SnapshotsAsync(DiskRoutes.Who(http), guest));
         app.MapGet("/v1/load", Role.Viewer, (string? guest) => Control().LoadAsync(guest));
+        app.MapGet("/v1/guest-runs", Role.Viewer, (bool? all, string? guest, HttpRequest http) =>
+            all == true ? Guests().RunsAsync(DiskRoutes.Who(http)) : Control().RunsAsync(guest));
         app.MapGet("/v1/running-guests", Role.Admin, () => (node.RunningGuests ?? throw DefinitionRoutes.NoGuests).List());
         app.MapPost($"{Guest}/start", Role.Operator, "guest start '{guest}'", (string guest, StartGuestRequest? body, HttpRequest http) =>
         {
@@ -74,7 +91,7 @@ static class GuestControlRoutes
         app.MapDelete($"{Guest}/memory", Role.Operator, "guest discard-memory '{guest}'", (string guest, HttpRequest http) =>
             ApiServer.Audited(node, http, Control().DiscardMemoryAsync(guest)));
         app.MapPost($"{Guest}/settings", Role.Admin, "guest set '{guest}'", (string guest, GuestSettingsRequest asked, HttpRequest http) =>
-            ApiServer.Audited(node, http, Control().SetAsync(guest, asked)));
+            ApiServer.Audited(node, http, SetAsync(DiskRoutes.Who(http), guest, asked)));
         app.MapPost($"{Guest}/power-off", Role.Member, "power off '{guest}'", (string guest, PowerOffRequest asked, HttpRequest http) =>
         {
             if (asked.OnlyChecks)

@@ -22,6 +22,7 @@ static class GuestTaskRoutes
         app.MapGet("/v1/guest-tasks/{task}", Role.Viewer, (string task, double? wait) => Tasks().GetAsync(task, TaskRoutes.Wait(wait)));
         app.MapDelete("/v1/guest-tasks/{task}", Role.Operator, "task cancel {task}", (string task, HttpRequest http) =>
             TaskRoutes.Cancelled(node, http, Tasks().Cancel(task)));
+        app.MapGet("/v1/guest-tasks/{task}/nbd", Role.Operator, (string task, HttpContext http) => Tasks().SocketOf(task).ServeAsync(http));
         app.MapPost("/v1/guest-tasks/{task}/finish", Role.Operator, "task finish {task}", (string task) => Tasks().Finish(task));
         app.MapPost("/v1/guest-tasks/{task}/advance", Role.Operator, "task advance {task}",
             (string task, AdvanceRequest request) => Tasks().AdvanceAsync(task, request.Stage));

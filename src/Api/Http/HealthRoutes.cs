@@ -10,13 +10,10 @@ static class HealthRoutes
     {
         var source = new NodePoolSource(node, options.Others, options.Disks);
         var survey = new HealthSurvey(source, TimeProvider.System);
-        app.MapGet("/v1/definitions", Role.Viewer, async (bool? all) =>
+        app.MapGet("/v1/definitions", Role.Viewer, async (bool? all, string? name) =>
         {
-            if (all != true)
-            {
-                return node.Definitions is { } stored ? await stored.ListAsync() : [];
-            }
-            return GuestVerdict.AllOf(await survey.ReadAsync() with { Records = await source.DefinitionsAsync() });
+            var guests = await ListGuestsAsync(all == true);
+            return name is null ? guests : [.. guests.Where(guest => guest.Name == name)];
         });
         app.MapGet("/v1/health", Role.Viewer, async (ushort? limitMilliseconds) => ProblemList.Of(
             limitMilliseconds is { } limit ? await survey.ReadAsync(TimeSpan.FromMilliseconds(limit)) : await survey.ReadAsync()));
@@ -27,6 +24,15 @@ static class HealthRoutes
             node.Backups?.Begin(start);
             return node.Backups?.Runs ?? [];
         });
+
+        async Task<IReadOnlyList<DefinitionReply>> ListGuestsAsync(bool all)
+        {
+            if (!all)
+            {
+                return node.Definitions is { } stored ? await stored.ListAsync() : [];
+            }
+            return GuestVerdict.AllOf(await survey.ReadAsync() with { Records = await source.DefinitionsAsync() });
+        }
     }
 
     static IReadOnlyList<BackupRunReply> Record(INodeService node, BackupRunReply run)

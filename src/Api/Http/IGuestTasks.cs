@@ -19,6 +19,9 @@ interface IGuestTasks
     /// <summary>Completes a backup after the client has read all of it.</summary>
     TaskReply Finish(string task);
 
+    /// <exception cref="Refusal">The task is not a backup that can be read now.</exception>
+    BackupSocket SocketOf(string task);
+
     /// <summary>Activates a disk for a guest that is about to migrate to this host.</summary>
     Task<ActivateVolumeReply> PrepareMigrationAsync(string reference);
 

@@ -43,6 +43,9 @@ interface INodeService : IStoragePool
     /// <summary>The node has started, and has yet to acquire its host id.</summary>
     bool IsJoining => false;
 
+    /// <summary>The setting <c>restartGuests</c>.</summary>
+    bool RestartsGuests => false;
+
     StatusReply Status();
 
     /// <summary>

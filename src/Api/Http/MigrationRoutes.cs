@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace OvirtSpm.Api.Http;
 
@@ -32,15 +31,11 @@ static class MigrationRoutes
         app.MapGet("/v1/tunnels/{tunnel}/{stream}", Role.Admin, async (Guid tunnel, string stream, HttpContext http) =>
         {
             var (arrivals, source) = (Arrivals(), await SourceOfAsync(http));
-            if (http.Features.Get<IHttpUpgradeFeature>() is not { IsUpgradableRequest: true } upgrade)
-            {
-                throw Refusal.Invalid("this request must upgrade its connection.");
-            }
+            Tunnel.RequireRequest(http);
             await arrivals.ServeAsync(source, tunnel, stream, async (socket, stop) =>
             {
-                using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, app.Lifetime.ApplicationStopping);
                 await using var local = new NetworkStream(socket);
-                await MigrationStreams.JoinAsync(local, await upgrade.UpgradeAsync(), beforeSend: null, end.Token);
+                await Tunnel.ServeAsync(http, local, stop);
             });
         });
         app.MapDelete("/v1/tunnels/{tunnel}", Role.Member, "close tunnel {tunnel}", async (Guid tunnel, HttpContext http) =>

@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Reflection;
 
 namespace OvirtSpm.Api.Http;
 
@@ -16,16 +18,19 @@ sealed record PoolRoute(HttpMethod Method, string Path, Role Least, string? What
 
     public Type Request => Bind.Method.ReturnType;
 
-    Func<object, object> Arguments { get; init; } = request => request;
+    Func<IRoutedRequest, (object Owner, PropertyInfo[] Properties)> Arguments { get; init; } =
+        request => (request, request.GetType().GetProperties());
 
     /// <summary>Fills the parameters from the properties of another object instead of the request's.</summary>
-    public PoolRoute Sending<T>(Func<T, object> arguments) => this with { Arguments = request => arguments((T)request) };
+    public PoolRoute Sending<T, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TArguments>(
+        Func<T, TArguments> arguments) where TArguments : class =>
+        this with { Arguments = request => (arguments((T)request), typeof(TArguments).GetProperties()) };
 
     /// <returns>The body is the request itself, if the route has one.</returns>
-    public (HttpMethod Method, string Path, T? Body) CallOf<T>(T request) where T : class
+    public (HttpMethod Method, string Path, T? Body) CallOf<T>(T request) where T : class, IRoutedRequest
     {
-        var (path, query, arguments, parameters) = ("v1" + Path, "", Arguments(request), Bind.Method.GetParameters());
-        foreach (var property in arguments.GetType().GetProperties())
+        var (path, query, (arguments, properties), parameters) = ("v1" + Path, "", Arguments(request), Bind.Method.GetParameters());
+        foreach (var property in properties)
         {
             var parameter = Array.Find(parameters, one => property.Name.Equals(one.Name, StringComparison.OrdinalIgnoreCase));
             if (parameter is { Name: var name } && parameter.ParameterType != Request && property.GetValue(arguments) is { } value)

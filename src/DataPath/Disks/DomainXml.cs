@@ -22,9 +22,11 @@ sealed record DomainXml(XElement Root, Guid Uuid, string Name, IReadOnlyList<Dom
     public string Machine => (string?)Root.Element("os")?.Element("type")?.Attribute("machine") ?? "";
 
     /// <exception cref="Refusal">The text is not the XML of a libvirt domain.</exception>
-    public static DomainXml Parse(string xml)
+    public static DomainXml Parse(string xml) => Of(ParseElement(xml));
+
+    /// <exception cref="Refusal">The element is not a libvirt domain.</exception>
+    public static DomainXml Of(XElement root)
     {
-        var root = ParseElement(xml);
         return Guid.TryParse((string?)root.Element("uuid"), out var uuid) && (string?)root.Element("name") is { Length: > 0 } name
             ? new(root, uuid, name, [.. root.Elements("devices").Elements("disk").Select(disk => new DomainDisk(disk))])
             : throw NoDomain("It has no name or no UUID.");

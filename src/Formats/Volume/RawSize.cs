@@ -12,7 +12,7 @@ public static class RawSize
     public static long OfFile(long lengthBytes) => lengthBytes / SectorBytes * SectorBytes;
 
     /// <summary>A host serves whole extents. Of a parent, guests see only as much as its children cover.</summary>
-    /// <param name="all">The volumes of the image, at least.</param>
+    /// <param name="all">The volume's children, at least.</param>
     public static long OnLun(VolumeInfo volume, long extentBytes, IEnumerable<VolumeInfo> all)
     {
         var slot = volume.Slot!;

@@ -3,7 +3,7 @@ namespace OvirtSpm.Guests.Control;
 /// <summary>Serves the commands that control a guest, or passes them to the domain that has the guest's record.</summary>
 sealed class GuestControl(
     DefinitionStore store, GuestLocator locator, GuestDoubles doubles, ManualStart start, GuestShutdown shutdown, GuestSettings settings,
-    GuestAdmission admission, SavedMemory memory, GuestInventory inventory, GuestFolder folder) : IGuestCommands
+    GuestAdmission admission, SavedMemory memory, GuestInventory inventory, RunFacts facts, GuestFolder folder) : IGuestCommands
 {
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) =>
         locator.ServeAsync(guest, own => start.RunAsync(own, request),
@@ -15,6 +15,8 @@ sealed class GuestControl(
     public Task<HostLoadReply> LoadAsync(string? guest) =>
         guest is null ? Task.FromResult(admission.Load())
             : locator.ServeAsync(guest, admission.LoadForAsync, node => node.LoadAsync(guest));
+
+    public Task<IReadOnlyList<GuestRunReply>> RunsAsync(string? guest) => facts.ListAsync(guest);
 
     public async Task<DefinitionReply> StopAsync(string guest, StopGuestRequest request)
     {

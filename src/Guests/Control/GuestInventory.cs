@@ -44,7 +44,7 @@ sealed class GuestInventory(
         var reply = guest.Describe();
         if (guest.Record is { IsRollingBack: true })
         {
-            return reply with { Standing = GuestStates.Blocked, Reason = "its revert, restore or deletion is not complete" };
+            return reply with { Standing = GuestStates.Blocked, Reason = "its revert, restore, rename or deletion is not complete" };
         }
         if (same.FirstOrDefault() is not { } wanted)
         {
@@ -72,7 +72,7 @@ sealed class GuestInventory(
         return volumes is null ? users : users.FindAll(user => user.Disks.Any(disk => volumes.Contains(disk.Volume)));
     }
 
-    /// <summary>This domain's records, without their firmware state.</summary>
+    /// <summary>This domain's records, without their firmware state and the devices that are not disks.</summary>
     public async Task<List<StoredGuestReply>> RecordsAsync() =>
         [.. (await ReadMarkedAsync(await host.Volumes.ReadAsync())).Select(one => one.Stored with { Xml = $"{one.Domain.Root}" })];
 
@@ -81,7 +81,7 @@ sealed class GuestInventory(
         List<(DomainXml Domain, StoredGuestReply)> marked = [];
         foreach (var record in (await store.ReadAllAsync(all)).Select(guest => guest.Record).OfType<GuestRecord>())
         {
-            marked.Add((DomainXml.Parse(record.Xml), new(record.Xml, record.Host, SavedMemory.Of(record))));
+            marked.Add((DefinitionFacts.Of(record).CopyOutline(), new(record.Xml, record.Host, SavedMemory.Of(record))));
             PortableXml.SetRevision(marked[^1].Domain, record.Revision);
         }
         return marked;

@@ -2,8 +2,8 @@ using OvirtSpm.Health;
 
 namespace OvirtSpm.Guests.Control;
 
-/// <summary>Changes how the pool starts a guest. That needs no libvirt, so it works on any host.</summary>
-sealed class GuestSettings(LiveHost host, DefinitionStore store, GuestFolder folder)
+/// <summary>Changes how the pool starts a guest, and with which hardware. That needs no libvirt, so it works on any host.</summary>
+sealed class GuestSettings(LiveHost host, DefinitionStore store, HardwareChange hardware, GuestFolder folder)
 {
     public async Task<DefinitionReply> ChangeAsync(RegisteredGuest guest, GuestSettingsRequest request)
     {
@@ -11,15 +11,19 @@ sealed class GuestSettings(LiveHost host, DefinitionStore store, GuestFolder fol
         Check(request, what);
         var members = await host.Node().HostsAsync();
         // A guest that was restored from another pool may already have a host that this one lacks.
-        var present = AllowedHosts.Of(guest.Valid, guest.Definition) ?? [];
+        var present = AllowedHosts.Of(guest.Valid) ?? [];
         var hosts = request.Hosts?.Select(name => present.Contains(name) ? name : NameOf(name, members, what)).Distinct().ToList();
+        var (before, notes) = (guest.Describe(), new GuestNotes());
+        if (request.ChangesDefinition)
+        {
+            guest = await hardware.RunAsync(guest, request, notes);
+        }
         guest = await store.ChangeAsync(guest, now => Apply(now.Valid, request, hosts));
         store.TellSpm(guest);
         if (members.FirstOrDefault(one => one.Name == guest.Valid.Host && one.HostId != host.Id) is { Url: [_, ..] url })
         {
             store.Tell(url, guest);
         }
-        var notes = new GuestNotes();
         if (request.Restart == true)
         {
             notes.Warnings.AddRange(AllowedHosts.NotesOnMarking(guest));
@@ -29,14 +33,14 @@ sealed class GuestSettings(LiveHost host, DefinitionStore store, GuestFolder fol
             notes.Warnings.Add("libvirt's autostart ignores the order. To keep the order after a shutdown of the hosts, use "
                 + "'--restart on --autostart off'");
         }
-        return notes.AddTo(guest.Describe());
+        return notes.AddTo(guest.Describe().ComparedWith(before));
     }
 
     void Check(GuestSettingsRequest request, string what)
     {
         if (request == new GuestSettingsRequest())
         {
-            throw Refusal.Invalid("no change was specified. Give --restart, --autostart, --order or --hosts.");
+            throw Refusal.Invalid("no change was specified. Give --memory, --cpus, --restart, --autostart, --order or --hosts.");
         }
         if (request.Order is < 0 or > GuestSettingsRequest.HighestOrder || request is { Order: not null, RemovesOrder: true })
         {

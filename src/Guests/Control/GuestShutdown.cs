@@ -32,7 +32,7 @@ sealed class GuestShutdown(
                 throw Refusal.Conflict(failure);
             }
         }
-        return stopped;
+        return stopped with { Changed = guest.Record is { IsRunning: true } or { Down: not null } };
     }
 
     /// <returns>Why the host may still have a QEMU of the guest; null if it has none, or does not answer.</returns>

@@ -36,10 +36,7 @@ sealed class ManualStart(
         }
         OutsideData.RefuseElsewhere(guest, Self);
         var started = await obstacles.WithoutHookCheckAsync(guest.Uuid, () => starts.StartAsync($"{guest.Uuid}", isRestart: false));
-        if (hasProcess)
-        {
-            await halted.ResumeAsync(guest);
-        }
+        var isChanged = !hasProcess || await halted.ResumeAsync(guest) || guest.Valid.IsStopWanted;
         try
         {
             // A guest that was running already has begun no run, so its pending stop is still in the record.
@@ -52,7 +49,7 @@ sealed class ManualStart(
         {
             notes.Warnings.Add($"its earlier restarts still count: {failed.Message}");
         }
-        return notes.AddTo(started);
+        return notes.AddTo(started with { Changed = isChanged });
     }
 
     async Task<RegisteredGuest> ForceAsync(RegisteredGuest guest, GuestNotes notes)

@@ -87,7 +87,7 @@ sealed class Registration(
         {
             await folder.Libvirt.SetMetadataAsync(guest.Uuid, DomainPart.Running, MetadataEntries.Revision, guest.Valid.Revision);
         }
-        return notes.AddTo(guest.Describe());
+        return notes.AddTo(guest.Describe().ComparedWith(found?.Guest));
     }
 
     /// <summary>Turns the guest into an ordinary domain of this host's libvirt, and keeps its record in case that fails.</summary>
@@ -209,7 +209,7 @@ sealed class Registration(
         store.TellSpm(guest);
         var notes = new GuestNotes();
         notes.Warnings.AddRange(isMarked ? AllowedHosts.NotesOnMarking(guest) : []);
-        return await local.EditedAsync(guest) is null ? notes.AddTo(guest.Describe()) : null;
+        return await local.EditedAsync(guest) is null ? notes.AddTo(guest.Describe().ComparedWith(found.Guest)) : null;
     }
 
     /// <summary>A guest volume has the name, so the guest is registered anew. In between, it is an ordinary domain here.</summary>
@@ -289,7 +289,7 @@ sealed class Registration(
         }
         if (guest.Record.Unfinished is { } command)
         {
-            var state = $"guest '{guest.Name}' is partly reverted or deleted";
+            var state = $"guest '{guest.Name}' is partly reverted, renamed or deleted";
             notes.Warnings.Add(force ? state : throw Refusal.Conflict($"{state}. Repeat '{command}', or use --force."));
             return;
         }

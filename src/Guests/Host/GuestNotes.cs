@@ -3,10 +3,10 @@ namespace OvirtSpm.Guests.Host;
 /// <summary>What a request reports besides its result.</summary>
 sealed record GuestNotes
 {
-    public List<string> Warnings { get; init; } = [];
+    public List<string> Warnings { get; set; } = [];
 
     /// <summary>The paths of the archives in <see cref="Store.KeptGuests"/>.</summary>
-    public List<string> Kept { get; init; } = [];
+    public List<string> Kept { get; set; } = [];
 
     public DefinitionReply AddTo(DefinitionReply reply) => reply with
     {

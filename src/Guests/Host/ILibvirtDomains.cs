@@ -92,4 +92,7 @@ interface ILibvirtDomains
     Task FreezeAsync(Guid guest);
 
     Task ThawAsync(Guid guest);
+
+    /// <summary>Asks the guest agent for its network interfaces, and returns libvirt's typed parameters, one on each line.</summary>
+    Task<string> InterfacesAsync(Guid guest);
 }

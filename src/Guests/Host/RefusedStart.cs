@@ -13,7 +13,7 @@ static class RefusedStart
         {
             Directory.CreateDirectory(Folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             var reply = new ErrorReply(refusal.Message, $"{refusal.Code}", refusal.Reason, refusal.Host);
-            File.WriteAllBytes(PathOf(guest), JsonSerializer.SerializeToUtf8Bytes(reply, WireJson.Options));
+            File.WriteAllBytes(PathOf(guest), JsonSerializer.SerializeToUtf8Bytes(reply, GeneratedJson.Of<ErrorReply>()));
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {

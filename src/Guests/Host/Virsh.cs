@@ -14,7 +14,7 @@ static class Virsh
     /// <summary>A query has a time limit. A change has none, because libvirt would carry it out even without its client.</summary>
     public static async Task<string> CallAsync(params string[] words)
     {
-        var isQuery = words[0] is "dumpxml" or "list" or "hostname" or "net-list" or "secret-list";
+        var isQuery = words[0] is "dumpxml" or "list" or "hostname" or "net-list" or "pool-list" or "secret-list";
         using var limit = new CancellationTokenSource(isQuery ? QueryLimit : Timeout.InfiniteTimeSpan);
         try
         {

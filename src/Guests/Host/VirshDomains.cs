@@ -99,6 +99,8 @@ sealed class VirshDomains(bool mayUseLibvirt) : ILibvirtDomains
 
     public Task ThawAsync(Guid guest) => Virsh.RunAsync("domfsthaw", $"{guest}");
 
+    public Task<string> InterfacesAsync(Guid guest) => Virsh.RunAsync("guestinfo", $"{guest}", "--interface");
+
     static string OptionOf(DomainPart part) => part == DomainPart.Running ? "--live" : "--config";
 
     static Task<string> ReplaceAsync(Guid guest, DomainPart part, XElement disk) =>

@@ -23,6 +23,7 @@ sealed class DiskPlug(
             throw Refusal.Conflict(
                 $"{covered.Xml.Target} has an external snapshot, whose data would be lost. {DomainDisks.MergeAdvice(live, covered)}");
         }
+        var drivesBefore = DrivesOf(stored);
         var drive = DriveChoice.For(request, live, stored, top, map, poolDisks);
         var fresh = elements.Element(top, all, readOnly);
         fresh.Element("target")!.ReplaceWith(new XElement(drive.Target));
@@ -53,8 +54,12 @@ sealed class DiskPlug(
             await metadata.RecordAsync(live.Uuid, attached: drive.Name);
         }
         var isLive = live.IsRunning && obstacle is null;
-        return new PlugDiskReply(live.Name, drive.Name, isLive) { Bus = drive.Bus, Warnings = warnings is [] ? null : warnings };
+        var wasPlugged = isLive && poolDisks.Find(live, top, map) is null;
+        var changed = wasPlugged || stored is not null && drivesBefore != DrivesOf(await host.Libvirt.StoredAsync(live.Uuid));
+        return new PlugDiskReply(live.Name, drive.Name, isLive, changed) { Bus = drive.Bus, Warnings = warnings is [] ? null : warnings };
     }
+
+    static string DrivesOf(DomainXml? domain) => string.Concat(domain?.Disks.Select(disk => disk.Element) ?? []);
 
     /// <summary>G10: the one command that a refused start advises must mend all drives, also those in other storage domains.</summary>
     async Task CorrectOtherDrivesAsync(DomainXml stored, string attached)

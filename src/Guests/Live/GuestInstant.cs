@@ -1,7 +1,9 @@
 namespace OvirtSpm.Guests.Live;
 
 /// <summary>H13: takes the instant of a snapshot or backup, alone or together with the tasks of the guest's other domains.</summary>
-/// <remarks>The leader comes last, so its success proves that the guest has not run since the first follower's instant.</remarks>
+/// <remarks>
+/// One task, the leader, pauses the guest, and takes its snapshot after all others. If the guest is still paused then, all disks match.
+/// </remarks>
 sealed class GuestInstant(LiveHost host, GuestTask task, LiveGuest guest, IGuestControl control)
 {
     public static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(5);

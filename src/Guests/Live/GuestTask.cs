@@ -65,6 +65,9 @@ sealed class GuestTask(TaskNote note, TaskNotes notes, TimeProvider clock)
     /// <summary>The client has reported that it has read the whole backup or, for an arriving move, the outcome is final.</summary>
     public bool IsFinished => isFinished;
 
+    /// <summary>Set once a backup has its exports.</summary>
+    public BackupSocket? Socket { get; set; }
+
     /// <summary>The timestamp at which a client last polled the task.</summary>
     public long PolledAt { get; set; }
 

@@ -121,6 +121,9 @@ sealed class GuestTasks(LiveHost host, AttachmentList attachments, Func<string, 
         return Find(task).Reply();
     }
 
+    public BackupSocket SocketOf(string task) => Find(task).Socket is { Closed.IsCancellationRequested: false } socket ? socket
+        : throw Refusal.Conflict($"task {task} is not a backup that can be read now. 'spm task show {Shell.Word(task)}' shows its state.");
+
     public async Task<ActivateVolumeReply> PrepareMigrationAsync(string reference)
     {
         var all = await host.Volumes.ReadAsync();

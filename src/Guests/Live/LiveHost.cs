@@ -28,6 +28,9 @@ sealed record LiveHost(
 
     public required ILibvirtDomains Libvirt { get; init; }
 
+    /// <summary>Null on a host that cannot read images.</summary>
+    public VolumeOps.Copies.IDelegatedStorage? Images { get; init; }
+
     public OwedThaws Thaws
     {
         get => LazyInitializer.EnsureInitialized(ref field, () => new OwedThaws(this, new GuestSearch(this).AgentAtAsync));

@@ -58,7 +58,7 @@ sealed class SourceTunnel(TunnelClient destination, Guid id, SourceSettling sett
         try
         {
             await using var remote = await destination.OpenAsync(id, stream, closed.Token);
-            if (await MigrationStreams.JoinAsync(local, remote, isLibvirt ? settling.BeforeSendAsync : null, closed.Token) && isLibvirt
+            if (await Tunnel.JoinAsync(local, remote, isLibvirt ? settling.BeforeSendAsync : null, closed.Token) && isLibvirt
                 && !closed.IsCancellationRequested)
             {
                 Failure ??= "the connection to its node or its libvirt has broken";

@@ -18,6 +18,9 @@ readonly record struct GuestMemory(long Bytes, bool IsHuge = false)
         return new(Math.Max(BytesOf(total?.Value, total), cells), domain.Root.Elements("memoryBacking").Elements("hugepages").Any());
     }
 
+    /// <returns>Zero if the element is missing.</returns>
+    public static long BytesIn(XElement? size) => BytesOf(size?.Value, size);
+
     public string Kind => IsHuge ? "memory in huge pages" : "memory";
 
     /// <summary>As in libvirt, the default unit is KiB, and only a unit of two letters, such as MB, is decimal.</summary>

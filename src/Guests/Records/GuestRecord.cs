@@ -77,7 +77,7 @@ sealed record GuestRecord(string Xml, string Revision)
     /// <summary>H33: oldest first.</summary>
     public IReadOnlyList<StoredSnapshot>? Snapshots { get; init; }
 
-    /// <summary>The command that completes the revert or deletion for which <see cref="IsRollingBack"/> is set.</summary>
+    /// <summary>The command that completes the revert, rename or deletion for which <see cref="IsRollingBack"/> is set.</summary>
     public string? Unfinished { get; init; }
 
     /// <summary>H35: the operations that have the guest. They are stored from pool version 3 on.</summary>

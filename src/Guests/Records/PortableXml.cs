@@ -104,7 +104,7 @@ static class PortableXml
         return before is null ? new(xml, next) : before with { Xml = xml, Revision = HasContent(before, print) ? before.Revision : next };
     }
 
-    /// <summary>G10: a record keeps its revision when it is corrected, so that may have the fingerprint of the former XML.</summary>
+    /// <summary>G10: correcting the error policy keeps a record's revision, which then matches the uncorrected XML.</summary>
     /// <remarks>A caller enforces a new revision by passing one without a fingerprint.</remarks>
     static bool HasContent(GuestRecord record, string print) => record.Revision.Split('-') is [_, var own]
         && (own == print || Fingerprint(ErrorPolicy.Corrected(DomainXml.Parse(record.Xml))) == print);

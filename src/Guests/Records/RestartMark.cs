@@ -8,7 +8,8 @@ static class RestartMark
 
     /// <summary>Parses only the records that may have the mark.</summary>
     public static bool IsIn(GuestRecord? record) =>
-        record?.Xml.Contains(MetadataEntries.Restart.NamespaceName, StringComparison.Ordinal) == true && IsIn(DomainXml.Parse(record.Xml));
+        record?.Xml.Contains(MetadataEntries.Restart.NamespaceName, StringComparison.Ordinal) == true
+        && DefinitionFacts.Of(record).IsMarked;
 
     public static DomainXml With(DomainXml domain, bool isMarked) => IsIn(domain) == isMarked
         ? domain : PortableXml.Edit(domain, copy => MetadataEntries.Set(copy, MetadataEntries.Restart, isMarked ? "" : null));

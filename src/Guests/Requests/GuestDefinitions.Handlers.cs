@@ -9,7 +9,7 @@ namespace OvirtSpm.Guests.Requests;
 // The table of the requests about guests, and the handlers that need more than one call.
 sealed partial class GuestDefinitions
 {
-    void AddHandlers(RecordSteps records, LocalRemoval removal)
+    void AddHandlers(RecordSteps records, LocalRemoval removal, RecordRename rename)
     {
         table.Add<Sources>(async step => step.Definitions is { } many ? new() { Sources = await sources.OwnOfEachAsync(many) }
             : new(Disks: await sources.OwnAsync(DomainXml.Parse(step.Xml ?? ""), withWriters: step.Guest.Length > 0)));
@@ -19,6 +19,7 @@ sealed partial class GuestDefinitions
         table.Add<Holders>(async step => new() { Holders = await Restarts.HeldDisks.OwnAsync(DomainXml.Parse(step.Xml), step.Fence) });
         table.Add<Renewing>(async _ => new(Names: Restarts.Silence.Renewing()) { Gone = await Restarts.Silence.GoneAsync() });
         table.Add<CheckVacancy>(step => DoneAsync(restoration.RequireVacancyAsync(DomainXml.Parse(step.Xml))));
+        table.Add<Peek>(async step => new(Data: await DiskPeek.ReadAsync(host, OnlyOf(step.Names))));
         table.Add<ProbeDisk>(ProbeAsync);
         table.Add<RanLast>(RanLastAsync);
         table.Add<Register>(RegisterAsync);
@@ -54,6 +55,9 @@ sealed partial class GuestDefinitions
         AddChange<RecordStep.DropSnapshot>((step, guest, _) => records.DropSnapshotAsync(step, guest));
         AddChange<RecordStep.Block>((step, guest, notes) => restoration.BlockAsync(guest, step.Name, notes));
         AddChange<RecordStep.Unblock>((step, guest, _) => records.UnblockAsync(step, guest));
+        AddChange<RecordStep.CheckNames>((step, guest, _) => Task.FromResult(rename.RequireFree(guest, step.Names)));
+        AddChange<RecordStep.CheckRename>((step, guest, _) => rename.CheckAsync(guest, step.Name));
+        AddChange<RecordStep.Rename>((step, guest, notes) => rename.RunAsync(guest, step.Name, notes));
         AddWork<RecordStep.CheckUndefine>((guest, _) => removal.CheckAsync(guest));
         AddWork<RecordStep.Undefine>((guest, notes) => removal.UndefineAsync(RecordSteps.RequireBlocked(guest), notes));
         AddWork<RecordStep.Delete>((guest, _) => store.DeleteAsync(RecordSteps.RequireBlocked(guest)));
@@ -200,11 +204,11 @@ sealed partial class GuestDefinitions
     {
         if (await doubles.HasOtherRecordAsync(guest))
         {
-            return new(await registration.DropDoubleAsync(guest, force));
+            return new(await registration.DropDoubleAsync(guest, force) with { Changed = true });
         }
         var removed = await registration.UnregisterAsync(guest, force);
         await Upkeep.WithdrawAsync(guest.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing
             | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        return new(removed);
+        return new(removed with { Changed = true });
     }
 }

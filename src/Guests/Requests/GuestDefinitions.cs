@@ -53,11 +53,13 @@ sealed partial class GuestDefinitions : IGuestDefinitions
         var shutdown = new GuestShutdown(host, store, sources, silence, restarts, folder);
         var removal = new LocalRemoval(host, restoration, local, kept, folder);
         table = new(locator, doubles);
-        AddHandlers(new RecordSteps(host, store, inventory, export, tidying, local, memory, folder), removal);
+        var rename = new RecordRename(store, locator, restoration, removal, runs, folder);
+        AddHandlers(new RecordSteps(host, store, inventory, export, tidying, local, memory, folder), removal, rename);
         var admission = new GuestAdmission(host, sources, local, folder, Restarts.Room, Restarts.Fit);
         var manualStart = new ManualStart(host, store, starts, admission, Obstacles, memory, local, Restarts.Halted, folder);
-        var settings = new GuestSettings(host, store, folder);
-        Control = new(store, locator, doubles, manualStart, shutdown, settings, admission, memory, inventory, folder);
+        var settings = new GuestSettings(host, store, new(store, gate, local, tidying, Upkeep), folder);
+        var facts = new RunFacts(host, sources, folder);
+        Control = new(store, locator, doubles, manualStart, shutdown, settings, admission, memory, inventory, facts, folder);
     }
 
     public GuestRestarts Restarts { get; }

@@ -35,7 +35,8 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
     }
 
     /// <summary>Does nothing for a guest that runs, or that libvirt is still starting.</summary>
-    public async Task ResumeAsync(RegisteredGuest guest)
+    /// <returns>False if the guest was not paused.</returns>
+    public async Task<bool> ResumeAsync(RegisteredGuest guest)
     {
         var began = host.Clock.GetTimestamp();
         while (await sources.UseAsync(guest.Uuid) is { Status: null } && host.Clock.GetElapsedTime(began) < ReconnectWait)
@@ -44,7 +45,7 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
         }
         if (await sources.UseAsync(guest.Uuid) is not { Status: { } status and not "running" })
         {
-            return;
+            return false;
         }
         var hold = runs.RunsStale(guest) ? DiskUseReply.Elsewhere : sources.OwnUse(guest.Uuid)?.Hold;
         if (hold is null)
@@ -60,6 +61,7 @@ sealed class HaltedGuests(AttachmentService disks, DiskSources sources, OtherDom
             throw Refusal.Conflict($"guest '{guest.Name}' is paused on '{Self}', and was not resumed: {hold}.");
         }
         await host.Libvirt.ResumeAsync(guest.Uuid);
+        return true;
     }
 
     static string RestartAdvice(string word) => $"Restart it with 'spm guest stop {word} --force' and 'spm guest start {word}'";

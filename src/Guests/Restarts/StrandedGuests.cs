@@ -82,7 +82,7 @@ sealed class StrandedGuests(AttachmentService disks, DefinitionStore store, Runn
             if (record is not null || PortableXml.RevisionOf(domain) is null && attached.Contains(LibvirtAddress.Of(domain.Uuid)))
             {
                 var demand = await GuestDemand.OfAsync(domain, IsInPool, fit);
-                guests.Add(demand with { Hosts = record is null ? null : AllowedHosts.Of(record.Valid, record.Definition) });
+                guests.Add(demand with { Hosts = record is null ? null : AllowedHosts.Of(record.Valid) });
             }
         }
         return guests;

@@ -32,7 +32,7 @@ sealed record FormerRun(
 sealed record HostRun(Guid Id, Guid Boot, FirmwareFiles Files, RunPhase Phase, bool HasState)
 {
     /// <summary>By the names in <see cref="FirmwareState.Parts"/>.</summary>
-    public ImmutableDictionary<string, ExchangedPart> Exchanged { get; init; } = [];
+    public ImmutableDictionary<string, ExchangedPart> Exchanged { get; set; } = [];
 
     /// <summary>What the start had to report. libvirt discards the output of a hook that succeeds.</summary>
     public GuestNotes? Notes { get; init; }
@@ -47,7 +47,7 @@ sealed record HostRun(Guid Id, Guid Boot, FirmwareFiles Files, RunPhase Phase, b
     {
         try
         {
-            var run = folder.Read($".{guest}.run") is { } json ? JsonSerializer.Deserialize<HostRun>(json, WireJson.Options) : null;
+            var run = folder.Read($".{guest}.run") is { } json ? JsonSerializer.Deserialize(json, RunJson.Stored.HostRun) : null;
             if (run is not { Files: not null, Exchanged: not null })
             {
                 return null;
@@ -60,7 +60,8 @@ sealed record HostRun(Guid Id, Guid Boot, FirmwareFiles Files, RunPhase Phase, b
         }
     }
 
-    public void Write(GuestFolder folder, Guid guest) => folder.Write($".{guest}.run", JsonSerializer.Serialize(this, WireJson.Options));
+    public void Write(GuestFolder folder, Guid guest) =>
+        folder.Write($".{guest}.run", JsonSerializer.Serialize(this, RunJson.Stored.HostRun));
 
     /// <summary>The parts of this run's files that may replace the record's. libvirt deletes them when it undefines a domain.</summary>
     public List<string> PartsToSave(GuestRecord record, FirmwareState found) =>

@@ -58,7 +58,7 @@ sealed record RunEnd(Guid Run, Guid Boot, string? Reason, bool IsHostStopping)
         }
         try
         {
-            var end = folder.Read(FileOf(guest)) is { } json ? JsonSerializer.Deserialize<RunEnd>(json, WireJson.Options) : null;
+            var end = folder.Read(FileOf(guest)) is { } json ? JsonSerializer.Deserialize(json, RunJson.Stored.RunEnd) : null;
             return end?.Run == run.Id ? end : null;
         }
         catch (JsonException)
@@ -75,7 +75,8 @@ sealed record RunEnd(Guid Run, Guid Boot, string? Reason, bool IsHostStopping)
         }
     }
 
-    public void Write(GuestFolder folder, Guid guest) => folder.Write(FileOf(guest), JsonSerializer.Serialize(this, WireJson.Options));
+    public void Write(GuestFolder folder, Guid guest) =>
+        folder.Write(FileOf(guest), JsonSerializer.Serialize(this, RunJson.Stored.RunEnd));
 
     /// <param name="reason">The reason of QEMU's SHUTDOWN event; null if that was missed.</param>
     public RunEnd WithQemusReason(string? reason)

@@ -54,8 +54,7 @@ sealed record WantedGuest(Guid Guest, string Name, Guid Run, string Host)
         {
             return wanted;
         }
-        var definition = guest.Definition;
-        return wanted with { Memory = GuestMemory.Of(definition), Hosts = AllowedHosts.Of(record, definition) };
+        return wanted with { Memory = DefinitionFacts.Of(guest.Valid).Memory, Hosts = AllowedHosts.Of(record) };
     }
 
     /// <summary>Lists the volumes only if a guest is wanted.</summary>

@@ -5,13 +5,13 @@ namespace OvirtSpm.Guests.Store;
 static class AllowedHosts
 {
     /// <returns>Null for all hosts. It is empty for a guest from an archive that does not name the host of its devices.</returns>
-    public static IReadOnlyList<string>? Of(GuestRecord record, DomainXml definition)
+    public static IReadOnlyList<string>? Of(GuestRecord record)
     {
         if (record.Hosts is { } chosen)
         {
             return chosen is [] ? null : chosen;
         }
-        if (!PortabilityCheck.UsesHost(definition))
+        if (!DefinitionFacts.Of(record).UsesHost)
         {
             return null;
         }
@@ -22,16 +22,16 @@ static class AllowedHosts
     /// <param name="formerHost">The guest's host before this change of its record.</param>
     public static GuestRecord Bind(GuestRecord record, string? formerHost) => record with
     {
-        DeviceHost = PortabilityCheck.UsesHost(DomainXml.Parse(record.Xml)) ? record.DeviceHost ?? formerHost ?? record.Host : null,
+        DeviceHost = DefinitionFacts.Of(record).UsesHost ? record.DeviceHost ?? formerHost ?? record.Host : null,
     };
 
     /// <returns>Null if the host is allowed.</returns>
     public static string? WhyNot(RegisteredGuest guest, string host) =>
-        Of(guest.Valid, guest.Definition) is { } hosts && !hosts.Contains(host) ? Advice.AllowHost(guest.Name, hosts, host) : null;
+        Of(guest.Valid) is { } hosts && !hosts.Contains(host) ? Advice.AllowHost(guest.Name, hosts, host) : null;
 
     public static IEnumerable<string> NotesOnMarking(RegisteredGuest guest)
     {
-        if (guest.Valid.Hosts is null && Of(guest.Valid, guest.Definition) is [var own])
+        if (guest.Valid.Hosts is null && Of(guest.Valid) is [var own])
         {
             yield return $"guest '{guest.Name}' uses a device or directory of its host, so it is restarted only on '{own}'. If other hosts "
                 + $"have the same one, allow them with 'spm guest set {guest.Word} --hosts HOST,HOST'";

@@ -23,8 +23,8 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
     {
         null => throw Refusal.Damaged($"the stored definition of guest '{Name}' is damaged or incomplete. Run 'spm guest register {Word}' "
             + $"on the host that ran it last, or restore it with 'spm guest restore DIRECTORY {Word} --in-place'."),
-        { Unfinished: { } command } => throw Refusal.Conflict($"guest '{Name}' is being reverted or deleted. If that was interrupted, "
-            + $"repeat '{command}'."),
+        { Unfinished: { } command } => throw Refusal.Conflict($"guest '{Name}' is being reverted, renamed or deleted. If that was "
+            + $"interrupted, repeat '{command}'."),
         { IsRollingBack: true } => throw Refusal.Conflict($"guest '{Name}' is being restored from a backup. If that was interrupted, "
             + "repeat 'spm guest restore' with --in-place."),
         { IsMoving: true } => throw Refusal.Conflict($"the definition of guest '{Name}' is moving to another domain. If that move was "
@@ -41,8 +41,7 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
         {
             return new(Name, Uuid, Volume.Name, DefinitionReply.Damaged, null, null, []);
         }
-        var definition = DomainXml.Parse(record.Xml);
-        var memory = GuestMemory.Of(definition);
+        var facts = DefinitionFacts.Of(record);
         var state = record switch
         {
             { IsMoving: true } => DefinitionReply.Moving,
@@ -50,12 +49,12 @@ sealed record RegisteredGuest(VolumeInfo Volume, GuestRecord? Record)
             _ when record.IsSaved() => DefinitionReply.Saved,
             _ => DefinitionReply.Stopped,
         };
-        var disks = PortableXml.WritableReferences(definition).Select(disk => $"{disk.Id}");
-        return new(Name, Uuid, Volume.Name, state, record.Host, record.Revision, [.. disks])
+        return new(Name, Uuid, Volume.Name, state, record.Host, record.Revision, facts.WritableDisks)
         {
             Wanted = record.IsWanted() ? DefinitionReply.Running : DefinitionReply.Stopped, Down = record.Down,
-            Autostart = record.StartsAtBoot, Restart = RestartMark.IsIn(definition) ? true : null, Order = record.Order,
-            Hosts = AllowedHosts.Of(record, definition), MemoryBytes = memory.Bytes, HugePages = memory.IsHuge ? true : null,
+            Autostart = record.StartsAtBoot, Restart = facts.IsMarked ? true : null, Order = record.Order,
+            Hosts = AllowedHosts.Of(record), MemoryBytes = facts.Memory.Bytes, HugePages = facts.Memory.IsHuge ? true : null,
+            Cpus = facts.Cpus, Macs = facts.Macs is [] ? null : facts.Macs,
             Home = record.Home, Outside = record.Outside, Unfinished = record.Unfinished,
             AwaitsReturn = record is { IsStopWanted: true, AwaitsReturn: true } ? true : null,
             HasSaveFile = record is { IsRunning: false, Memory: MemoryState.OwnFile } ? true : null,
@@ -178,6 +177,14 @@ sealed class DefinitionStore(AttachmentService disks)
         return await FindAsync($"{guest.Uuid}") ?? throw Refusal.Conflict($"guest '{guest.Name}' was unregistered in the meantime.");
     }
 
+    public async Task<RegisteredGuest> RenameAsync(RegisteredGuest guest, string name)
+    {
+        await host.AwaitSpmAsync();
+        await host.Spm().AskAsync(new GuestVolumeRequest(guest.Volume.Uuid, guest.Uuid, name) { Renames = true });
+        var renamed = await FindAsync($"{guest.Uuid}") ?? throw Refusal.Conflict($"guest '{guest.Name}' was unregistered in the meantime.");
+        return renamed with { Attempt = guest.Attempt };
+    }
+
     public async Task DeleteAsync(RegisteredGuest guest)
     {
         await host.AwaitSpmAsync();
@@ -187,9 +194,17 @@ sealed class DefinitionStore(AttachmentService disks)
 
     public async Task<RegisteredGuest> ReadAsync(VolumeInfo volume)
     {
-        // Damage that this read finds must show in the next scan, too.
-        scanned.Forget(volume.Uuid);
-        return seen[volume.Uuid] = new(volume, await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync));
+        GuestRecord? record = null;
+        try
+        {
+            record = await host.Volumes.GuestVolumes.ReadAsync(volume, GuestRecord.ReadAsync);
+            return seen[volume.Uuid] = new(volume, record);
+        }
+        finally
+        {
+            // Damage that this read finds must show in the next scan, too.
+            scanned.ForgetUnless(volume.Uuid, kept => kept.Sequence == record?.Sequence && kept.Xml == record.Xml);
+        }
     }
 
     /// <summary>H18: reads only the records that a host has changed since the last scan.</summary>

@@ -49,7 +49,6 @@ sealed class SystemLibvirt(TimeProvider clock) : ILibvirt
                 {
                     if (session is not null)
                     {
-                        Report("");
                         yield return session;
                         Report("reconnecting to libvirt");
                     }

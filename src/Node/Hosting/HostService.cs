@@ -85,7 +85,8 @@ sealed class HostService(HostNode node) : IHostService
             Membership.Identity.HostId, Membership.Identity.Name, preferences.Preference, preferences.Maintenance,
             handedOver ?? (preferences.Maintenance ? "will not become SPM"
                 : preferences.Preference > 0 ? "requests the role from an SPM with a lower preference"
-                : "may become SPM, like any other host"));
+                : "may become SPM, like any other host"),
+            Changed: preferences != before);
     }
 
     public async Task<RekeyReply> RekeyAsync()

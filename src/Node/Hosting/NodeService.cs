@@ -58,6 +58,8 @@ sealed class NodeService : INodeService
 
     public IHostService Hosts { get; }
 
+    public bool RestartsGuests { get; init; }
+
     public ITaskService Tasks => tasks;
 
     public GuestParts? GuestParts { get; }

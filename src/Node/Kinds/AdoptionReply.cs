@@ -9,4 +9,7 @@ namespace OvirtSpm.Node.Kinds;
 /// <param name="Files">For a file domain: the files that would be added to its directory.</param>
 sealed record AdoptionReply(
     string Domain, bool Adopted, bool Written, ulong? Epoch = null, uint? Seqno = null, long? OffsetBytes = null, IReadOnlyList<string>? Tags = null,
-    IReadOnlyList<string>? Notes = null, IReadOnlyList<string>? InTheWay = null, IReadOnlyList<string>? Files = null);
+    IReadOnlyList<string>? Notes = null, IReadOnlyList<string>? InTheWay = null, IReadOnlyList<string>? Files = null)
+{
+    public bool Changed => Written;
+}

@@ -17,17 +17,10 @@ sealed record HostSettings(string Lun, string? Name, string Listen, string Watch
     /// <summary>R64: null for the default, which is false.</summary>
     public bool? SeparateNetworks { get; init; }
 
-    public string Format() => JsonSerializer.Serialize(this, indented) + "\n";
+    /// <summary>H24: null for the default, which is false.</summary>
+    public bool? RestartGuests { get; init; }
 
-    /// <exception cref="Refusal">This host has settings already.</exception>
-    public static void RefuseSecond(string path)
-    {
-        if (File.Exists(path))
-        {
-            throw Refusal.Conflict($"this host is already set up: {path} exists. 'spm doctor' checks the setup, and "
-                + "'spm domain attach' adds another domain. To start over, stop the node and remove that file.");
-        }
-    }
+    public string Format() => JsonSerializer.Serialize(this, indented) + "\n";
 
     public void Write(string path)
     {

@@ -11,6 +11,9 @@ static class NodeUnit
     /// <summary>systemd is running, and the unit is installed.</summary>
     public static bool IsThere => Exists(Name);
 
+    /// <summary>The unit runs, and starts at every boot.</summary>
+    public static bool IsStarted => Run("is-enabled", Name).ExitCode == 0 && Run("is-active", Name).ExitCode == 0;
+
     /// <summary>The whole host is shutting down or rebooting.</summary>
     public static bool IsHostStopping() =>
         ProcessRunner.Find("systemctl") is not null && Run("is-system-running").Output.Trim() == "stopping";

@@ -77,8 +77,9 @@ static class NodeComposition
         var hooks = new PoolHooks(ThisHost.Hooks(log.Warn), parts.PathOf);
         var service = new NodeService(
             node, parts.Refusals, page.Read, new RequestIds(options.HostId, RandomIdentity.Guid(ThisHost.Choice)), history, hooks,
-            self => CreateGuestParts(common, node, self, hooks), SharedMemory.TryCreate)
+            self => CreateGuestParts(common, node, self, hooks, parts.Delegated), SharedMemory.TryCreate)
         {
+            RestartsGuests = options.RestartGuests,
             Backups = new BackupAges(options.State, controlArea.Uuid, metrics.Meter, ThisHost.BootClock),
             TransferDelegate = new TransferDelegate(
                 parts.Delegated, new MemberClients(TimeSpan.FromMinutes(1), peers.Members, options.InsecureListen).At,
@@ -101,7 +102,8 @@ static class NodeComposition
         return (await main.StatusAsync()).PoolVersion >= Superblock.NewestVersion;
     }
 
-    static GuestParts CreateGuestParts(NodeParts common, HostNode node, INodeService service, PoolHooks hooks)
+    static GuestParts CreateGuestParts(
+        NodeParts common, HostNode node, INodeService service, PoolHooks hooks, VolumeOps.Copies.IDelegatedStorage images)
     {
         var (options, sockets, log) = (common.Options, common.Sockets, common.Log);
         var state = Path.GetFullPath(options.State);
@@ -114,7 +116,7 @@ static class NodeComposition
             path => new UnixQmpTransport(path), new TaskNotes(sockets, log), ThisHost.BootClock, log)
         {
             Links = common.Links, QemuAccess = new QemuAccess(options.GuestGroup), Hooks = hooks, Libvirt = folder.Libvirt,
-            Loops = node.Loops, Upgrades = new UpgradeProgress(Path.Combine(state, "upgrades")),
+            Loops = node.Loops, Upgrades = new UpgradeProgress(Path.Combine(state, "upgrades")), Images = images,
         };
         var attached = new AttachmentList(sockets, BootId.Read(), log);
         var tasks = new GuestTasks(live, attached, ThisHost.IsHere, ended => common.History.Note(NodeEvents.Of(ended)));

@@ -120,6 +120,3 @@ static class AccessVerbs
     /// <summary>Formats a date, with the time of day if it is within two days of now.</summary>
     static string Day(DateTimeOffset time) => (time - DateTimeOffset.UtcNow).Duration() < TimeSpan.FromDays(2) ? $"{time.UtcDateTime:yyyy-MM-dd HH:mm} UTC" : $"{time.UtcDateTime:yyyy-MM-dd}";
 }
-
-/// <param name="Token">The access token. It is shown only once, because the pool stores only a hash of its secret.</param>
-sealed record AccessAddReply(string Name, string Role, DateTimeOffset? Ends, string Token);

@@ -61,7 +61,8 @@ static class ActivationVerbs
             var active = await node.ActivateAsync(parsed.GetValue(reference)!, parsed.GetValue(readOnly), parsed.GetValue(exclusive));
             return PrintReply(parsed, active, parsed.GetValue(print));
         });
-        return command.In(DomainScope.OfSource(reference, parsed => parsed.GetValue(readOnly)));
+        return command.ReportsChangeOf(ChangeReports.Activations(reference))
+            .In(DomainScope.OfSource(reference, parsed => parsed.GetValue(readOnly)));
     }
 
     public static Command Check()
@@ -95,7 +96,7 @@ static class ActivationVerbs
             await source.DeactivateAsync(volume, force: false);
             return PrintReply(parsed, await target.ActivateAsync(volume, readOnly: false, exclusive: false), parsed.GetValue(print));
         });
-        return command.In(DomainScope.Of(reference));
+        return command.ReportsChangeOf(ChangeReports.Activations(reference)).In(DomainScope.Of(reference));
     }
 
     public static Option<string> Print()
@@ -154,7 +155,8 @@ static class ActivationVerbs
             VolumeOutput.PrintDeactivated(
                 await node.DeactivateAsync(parsed.GetValue(reference)!, parsed.GetValue(force)), parsed.GetValue(json));
         });
-        return command.In(DomainScope.OfSource(reference, parsed => !parsed.GetValue(force)));
+        return command.ReportsChangeOf(ChangeReports.Activations(reference))
+            .In(DomainScope.OfSource(reference, parsed => !parsed.GetValue(force)));
     }
 
     static DiskReply DiskOf(ActivateVolumeReply active) => active.Disk

@@ -36,7 +36,7 @@ static class AttachmentVerbs
                 ReadOnly: parsed.GetValue(readOnly), Incoming: parsed.GetValue(incoming), Qmp: parsed.GetValue(qmp)));
             Output.Print(parsed.GetValue(json), attached, attached.Uri);
         });
-        return command.In(DomainScope.OfSource(disk, parsed => parsed.GetValue(readOnly)));
+        return command.ReportsChangeOf(ReadAttachmentAsync).In(DomainScope.OfSource(disk, parsed => parsed.GetValue(readOnly)));
     }
 
     public static Command Detach()
@@ -49,7 +49,7 @@ static class AttachmentVerbs
             var detached = await node.DetachAsync(parsed.GetValue(disk)!);
             Output.Print(parsed.GetValue(json), detached, $"volume {detached.Volume} is detached");
         });
-        return command.In(DomainScope.OfSource(disk));
+        return command.ReportsChangeOf(ReadAttachmentAsync).In(DomainScope.OfSource(disk));
     }
 
     public static Command Plug()
@@ -114,6 +114,9 @@ static class AttachmentVerbs
         Output.Print(asJson, found, form == "libvirt-path" ? found.Path
             : $"{found.Path},type={found.LibvirtType},driver.type={found.Format},cache=none,discard=unmap,error_policy=stop");
     }
+
+    static async Task<object?> ReadAttachmentAsync(ParseResult parsed, IStoragePool pool) =>
+        pool is NodeClient node ? (await node.AttachmentAsync(parsed.GetValue(disk)!)).State : null;
 
     static string Where(PlugDiskReply change) => change.Host is { } host ? $" on '{host}'" : "";
 

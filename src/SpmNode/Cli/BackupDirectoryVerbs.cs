@@ -12,7 +12,7 @@ static class BackupDirectoryVerbs
 
     public static Command Create() => new("backup", "Create, list, verify and restore backups of disks")
     {
-        BackupVerbs.Create().First().As("create", "volume backup"), BackupVerbs.Create().Last().As("restore", "volume restore"),
+        BackupVerbs.Backup().As("create", "volume backup"), BackupVerbs.Restore().As("restore", "volume restore"),
         List(), Verify(), Prune(), BackupHealthVerbs.Forget(), BackupHealthVerbs.Report(),
     };
 

@@ -47,9 +47,7 @@ static class BackupVerbs
     static readonly Option<bool> compress = new("--compress") { Description = "compress the backup's clusters with zstd" };
     static readonly Option<string> speed = new("--speed") { Description = "maximum rate per second at which a disk is read, e.g. 100M" };
 
-    public static IEnumerable<Command> Create() => [Backup(), Restore()];
-
-    static Command Backup()
+    public static Command Backup()
     {
         var disks = new Argument<string[]>("disk")
         {
@@ -58,7 +56,7 @@ static class BackupVerbs
         };
         var to = new Option<string>("--to")
         {
-            Description = "write the backup to DIRECTORY/CHECKPOINT; run the command on the guest's host",
+            Description = "write the backup to DIRECTORY/CHECKPOINT on this machine, wherever the guest runs",
         };
         var serve = new Option<bool>("--serve")
         {
@@ -107,8 +105,7 @@ static class BackupVerbs
             {
                 return DomainScope.OfSource(disks)(parsed);
             }
-            var needsOneDomain = parsed.GetValue(serve) || parsed.GetValue(on) is not null;
-            return needsOneDomain ? DomainScope.Of(disks, guest)(parsed) : DomainScope.Deferred;
+            return parsed.GetValue(serve) ? DomainScope.Of(disks, guest)(parsed) : DomainScope.Deferred;
         });
     }
 
@@ -133,8 +130,9 @@ static class BackupVerbs
                 "specify disks or --guest, and either --to DIRECTORY or --serve.");
             return;
         }
-        Require(hasDirectory && !serves && request is { Work.Since: null, On: null },
-            "--auto needs --to, and cannot be combined with --serve, --since or --on.");
+        Require(hasDirectory && !serves && request.Work.Since is null,
+            "--auto needs --to, and cannot be combined with --serve or --since.");
+        Require(!isAll || request.On is null, "--all backs up the guests of this host, so it cannot be combined with --on.");
         Require(new[] { isAll, request.NamesDisks, namesGuest }.Count(given => given) == 1, "specify either disks, --guest or --all.");
         Require(request is { Keep: null or >= 1, FullEvery: >= 1 }, "--keep and --full-every must be at least 1.");
     }
@@ -209,7 +207,7 @@ static class BackupVerbs
             written.Select(one => new[] { one.Checkpoint, one.Since ?? "–", SizeText.Format(one.ReadBytes), one.File }));
     }
 
-    static Command Restore()
+    public static Command Restore()
     {
         var backups = new Argument<string[]>("backup")
         {

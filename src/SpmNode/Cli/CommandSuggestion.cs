@@ -13,7 +13,7 @@ static class CommandSuggestion
         "delete remove forget rm del destroy drop", "list ls", "info show get inspect describe status", "create add new make take",
         "resize grow extend expand enlarge", "clone copy cp duplicate", "revert restore rollback recover", "move migrate mv",
         "compact shrink sparsify trim", "protect lock", "unprotect unlock", "snapshot snap", "guest vm vms", "domain pool storage",
-        "events log logs", "cancel abort stop", "import upload", "export download", "verify check",
+        "events log logs", "cancel abort stop", "stop shutdown poweroff", "import upload", "export download", "verify check",
     ];
 
     /// <summary>The whole command tree. A command line that starts with a group was parsed with only that one.</summary>
@@ -24,10 +24,6 @@ static class CommandSuggestion
     public static string For(string typed, CommandResult group)
     {
         var word = typed.Trim().ToLowerInvariant();
-        if ((group.Command.Name, word) is ("guest", "stop" or "shutdown" or "poweroff"))
-        {
-            return " A guest is stopped by what runs it, as with 'virsh shutdown GUEST'.";
-        }
         var here = group.Command.Subcommands.Where(one => !one.Hidden).Select(one => one.Name).ToList();
         string[] words = [word, .. sameMeaning.Select(line => line.Split(' ')).FirstOrDefault(line => line.Contains(word)) ?? []];
         string? Elsewhere(string name) => string.Join("' or '", Verb.All(Root(group)).Where(verb => verb.Command.Name == name)

@@ -14,7 +14,8 @@ static class DiskVerbs
 
     public static Command Create()
     {
-        var files = TransferVerbs.Create().Concat(BackupVerbs.Create()).ToDictionary(command => command.Name);
+        var files = TransferVerbs.Create().Concat([FullCommands.Create("volume backup"), FullCommands.Create("volume restore")])
+            .ToDictionary(command => command.Name);
         Command Same(string verb) => files[verb].As(verb, $"volume {verb}");
         return new("disk", "Create, clone, resize, snapshot, back up and delete disks")
         {
@@ -77,6 +78,7 @@ static class DiskVerbs
         var template = new Option<string>("--template") { Description = "start with this template's content, and store only the changes" };
         var format = VolumeVerbs.FormatOption("--format");
         var command = new Command("create", "Create an empty disk, or one from a template.") { name, template, format };
+        command.Add(IfAbsent.Option);
         var size = AddEither(command, "size", "the size that the guest sees, e.g. 20G; by default that of the template");
         return Define(command, async (parsed, call) =>
         {
@@ -84,6 +86,10 @@ static class DiskVerbs
             var bytes = size(parsed) is { } typed ? Sizes.Parse(typed)
                 : below is null ? throw Refusal.Invalid("specify --template, or a size as in "
                     + $"'spm disk create {Shell.Word(called)} 20G'.") : 0;
+            if (await IfAbsent.ReportPresentAsync(parsed, called, () => call.Open(), IfAbsent.IsDisk, call.AsJson))
+            {
+                return;
+            }
             if (below is not null)
             {
                 await using var pool = call.Open(writes: true);
@@ -91,7 +97,9 @@ static class DiskVerbs
             }
             try
             {
-                await call.ChangeAsync("creating", new CreateDiskRequest(called, bytes, parsed.GetValue(format)!, below), Created);
+                var request = new CreateDiskRequest(called, bytes, parsed.GetValue(format)!, below);
+                var top = RunningGuest.ResultOf(await call.RunAsync("creating", request));
+                Output.PrintChange(call.AsJson, top, changed: true, PlainText.Line(Created(top)));
             }
             catch (Refusal taken) when (taken.Reason == UniqueNames.InUse && NamesOnHost.ChosenForUser is { } domain)
             {
@@ -114,7 +122,7 @@ static class DiskVerbs
             await CommandContext.CheckGuestsAsync(call.Target.Url, typed);
             await call.ChangeAsync("resizing", new ResizeDiskRequest(change.From(present ?? 0), present) { Disk = typed },
                 top => $"disk '{typed}' has {SizeText.Format(top.VirtualSizeBytes)}");
-        }).In(DomainScope.Of(disk));
+        }).ReportsChangeOf(ChangeReports.Volume(disk)).In(DomainScope.Of(disk));
     }
 
     static Command Rename() => Define(new("rename", "Rename a disk and its snapshots.") { disk, name }, async (parsed, call) =>
@@ -124,7 +132,7 @@ static class DiskVerbs
         await NamesOnHost.RefuseTakenAsync(wanted, top.Volume);
         var renamed = await call.AskAsync(new VolumeChange.Rename(wanted, Unique: true) { Volume = top.Volume });
         call.Print(renamed, $"renamed the disk to '{wanted}'");
-    }).In(DomainScope.Of(disk));
+    }).ReportsChangeOf(ChangeReports.Volume(disk)).In(DomainScope.Of(disk));
 
     static Command Snapshot()
     {
@@ -158,5 +166,6 @@ static class DiskVerbs
         isOn ? new("protect", "Refuse every request to delete, revert or replace a disk.") { disk }
             : new("unprotect", "Allow a disk to be deleted, reverted or replaced again.") { disk },
         (parsed, call) => call.ChangeAsync("saving", new ProtectDiskRequest(isOn) { Disk = parsed.GetValue(disk)! },
-            top => $"disk '{top.Alias ?? top.Volume}' is {(isOn ? "" : "not ")}protected")).In(DomainScope.Of(disk));
+            top => $"disk '{top.Alias ?? top.Volume}' is {(isOn ? "" : "not ")}protected"))
+        .ReportsChangeOf(ChangeReports.Volume(disk)).In(DomainScope.Of(disk));
 }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using OvirtSpm.Formats.Domain;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.SpmNode.Setup;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -17,12 +16,11 @@ static class DomainVerbs
 
     public static Command Create() => new("domain", "Storage domains")
     {
-        DomainCreateVerb.Create(json), AddDevice(), StorageKinds.Command("domain resize-device").In(DomainScope.Home),
-        StorageKinds.Command("domain repair").In(DomainScope.Storage),
-        DrainDeviceVerbs.Drain(), DrainDeviceVerbs.Remove(), Info(), SpaceVerb.Create(),
-        GuardVerb.Create(), Check(), GarbageVerb.Create(), StorageKinds.Command("domain trim").In(DomainScope.Home),
-        AdoptVerbs.Adopt(), AdoptVerbs.Release(), Remove(),
-        DomainList.Create(), AttachVerb.Create(), DetachVerb.Create(), DrainVerb.Create(),
+        FullCommands.Create("domain create"), AddDevice(), FullCommands.Create("domain resize-device"),
+        FullCommands.Create("domain repair"), DrainDeviceVerbs.Drain(), DrainDeviceVerbs.Remove(), Info(), SpaceVerb.Create(),
+        GuardVerb.Create(), Check(), GarbageVerb.Create(), FullCommands.Create("domain trim"),
+        FullCommands.Create("domain adopt"), FullCommands.Create("domain release"), FullCommands.Create("domain remove"),
+        DomainList.Create(), FullCommands.Create("domain attach"), FullCommands.Create("domain detach"), DrainVerb.Create(),
     };
 
     static Command AddDevice()
@@ -51,7 +49,7 @@ static class DomainVerbs
             }
             if (parsed.GetValue(json))
             {
-                Output.WriteJson(reply);
+                Output.WriteChange(reply, reply.Added);
                 return;
             }
             Console.WriteLine($"{reply.Path} {(reply.Added ? "added" : "already belongs to the domain")}: "
@@ -90,7 +88,7 @@ static class DomainVerbs
     static IStoragePool Reader(ParseResult parsed, Option<string> where, Option<string> url) =>
         StorageKinds.OpenPool(parsed, CommonOptions.Target(parsed, where, url), sectorSize, devices: parsed.GetValue(devices));
 
-    static Command Remove()
+    public static Command Remove()
     {
         var wait = CommonOptions.WaitForDead();
         var yes = new Option<bool>("--yes") { Description = "required, because all volumes of the domain are destroyed" };

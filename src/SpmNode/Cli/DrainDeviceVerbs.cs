@@ -25,8 +25,11 @@ static class DrainDeviceVerbs
             Output.Print(asJson, reply, PlainText.Line(parsed.GetValue(cancel) ? $"{reply.Path} is in use again"
                 : $"{reply.Path} is empty; {SizeText.Format(reply.MovedBytes)} moved. Remove it with 'spm domain remove-device'."));
         });
-        return command.In(DomainScope.Home);
+        return command.ReportsChangeOf(ReadDrainsAsync).In(DomainScope.Home);
     }
+
+    static async Task<object?> ReadDrainsAsync(ParseResult parsed, IStoragePool pool) =>
+        (await pool.AskAsync(new GetDomainRequest())).Devices?.Where(device => device.Draining).ToList();
 
     public static Command Remove()
     {

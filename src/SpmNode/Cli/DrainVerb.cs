@@ -40,7 +40,7 @@ static class DrainVerb
     {
         if (details.Left is { } left)
         {
-            Output.Print(asJson, new { Volumes = details.Moves ?? [], Left = left }, left > 0 ? $"domain '{domain}' is closed"
+            Output.Print(asJson, new DrainResult(details.Moves ?? [], left), left > 0 ? $"domain '{domain}' is closed"
                 : $"domain '{domain}' is closed and empty. Remove it from each host with 'spm domain detach {Shell.Word(domain)}'");
         }
     }

@@ -27,7 +27,7 @@ static class GarbageVerb
     {
         if (asJson)
         {
-            Output.WriteJson(reply);
+            Output.WriteChange(reply, reply.Items.Any(item => item.Collected));
         }
         else
         {

@@ -14,11 +14,11 @@ static class GuestVerbs
 
     public static Command Create() => new("guest", "Guests: their disks, their definitions, and whether they run")
     {
-        Watch(), List(), GuestInfoVerb.Create(), Forget(), GuestImportVerb.Create(), AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(),
-        MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
+        Watch(), List(), GuestInfoVerb.Create(), Forget(), FullCommands.Create("guest import"),
+        AttachmentVerbs.Plug(), AttachmentVerbs.Unplug(), MigrationVerbs.Prepare(), MigrationVerbs.Migrate(), MigrationVerbs.Settle(),
         DefinitionVerbs.Register(), DefinitionVerbs.Unregister(), DefinitionVerbs.Start(), GuestControlVerbs.Stop(),
-        GuestControlVerbs.DiscardMemory(), GuestControlVerbs.Set(), WholeGuestVerbs.Clone(), WholeGuestVerbs.Delete(),
-        GuestRestoreVerb.Create(),
+        GuestControlVerbs.DiscardMemory(), GuestControlVerbs.Set(), GuestCloneVerb.Create(), WholeGuestVerbs.Rename(),
+        WholeGuestVerbs.Delete(), FullCommands.Create("guest restore"),
     };
 
     static Command Watch()
@@ -55,19 +55,22 @@ static class GuestVerbs
     static Command List()
     {
         var all = new Option<bool>("--all") { Description = "list the guests of all hosts, and the registered ones that are stopped" };
-        var command = new Command("list", "List the guests that a node watches.") { all, on, url, json };
+        var addresses = new Option<bool>("--addresses") { Description = "as --all, with the MAC addresses and the agents' IP addresses" };
+        var command = new Command("list", "List the guests that a node watches.") { all, addresses, on, url, json };
+        bool IsOfPool(ParseResult parsed) => parsed.GetValue(all) || parsed.GetValue(addresses);
+        GuestList ListOf(ParseResult parsed) => new(parsed.GetValue(addresses), parsed.GetValue(json));
         command.SetAction(async parsed =>
         {
             await using var node = await At(parsed);
-            if (parsed.GetValue(all))
+            if (IsOfPool(parsed))
             {
-                await GuestList.PrintAsync(node, parsed.GetValue(json));
+                await ListOf(parsed).PrintAsync(node);
                 return;
             }
             await PrintAsync(parsed, node, await node.GuestsAsync());
         });
-        return command.In(parsed => parsed.GetValue(all)
-            ? new DomainScope.WholeHost(route => GuestList.PrintAsync(route, parsed.GetValue(on), parsed.GetValue(json)))
+        return command.In(parsed => IsOfPool(parsed)
+            ? new DomainScope.WholeHost(route => ListOf(parsed).PrintAsync(route, parsed.GetValue(on)))
             : DomainScope.All);
     }
 

@@ -18,7 +18,7 @@ static class HostCommands
     {
         HostListVerb.Create(), HandOver(), Prefer(), Maintenance(), Fence(), ConfirmDead(), Forget(), Rekey(),
         EvacuateVerb.Create(),
-        Forget().As("remove", "host forget"), StorageKinds.Command("host setup").In(DomainScope.Storage),
+        Forget().As("remove", "host forget"), FullCommands.Create("host setup"),
     };
 
     static Command HandOver()
@@ -29,7 +29,7 @@ static class HostCommands
         {
             await using var node = At(parsed);
             var reply = await node.HandOverAsync(new HandOverRequest(parsed.GetValue(to), null));
-            Print(parsed, reply, reply.ToHostId == reply.FromHostId
+            Output.PrintChange(parsed.GetValue(json), reply, reply.ToHostId != reply.FromHostId, reply.ToHostId == reply.FromHostId
                 ? $"'{reply.To}' (host id {reply.ToHostId}) is already the SPM"
                 : $"'{reply.To}' (host id {reply.ToHostId}) took over as SPM from '{reply.From}' in {reply.Milliseconds:0} ms");
         });
@@ -91,7 +91,7 @@ static class HostCommands
         static bool Confirms(string question)
         {
             Console.Error.Write(Console.IsInputRedirected ? "" : question);
-            return !Console.IsInputRedirected && Console.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes";
+            return !Console.IsInputRedirected && Output.ReadAnswer().ToLowerInvariant() is "y" or "yes";
         }
     }
 
@@ -123,7 +123,8 @@ static class HostCommands
             // The host id of a dead host is watched for 8 T + W before it is acquired.
             await using var node = CommonOptions.NodeAt(parsed, url, TimeSpan.FromMinutes(10));
             var reply = await node.AskAsync(new ForgetHostRequest(parsed.GetValue(host)!.Trim()));
-            Print(parsed, reply, PlainText.Line($"{(reply.Name is { } name ? $"forgot '{name}'; " : "")}host id {reply.HostId} is free"));
+            Output.PrintChange(parsed.GetValue(json), reply, changed: reply.Name is not null,
+                PlainText.Line($"{(reply.Name is { } name ? $"forgot '{name}'; " : "")}host id {reply.HostId} is free"));
         });
         return command.In(DomainScope.EachShared);
     }
@@ -160,7 +161,7 @@ static class HostCommands
         }
         Console.Error.Write(
             $"If host {host} is still running, its guests' disks will be corrupted. Type its name to confirm that it is off: ");
-        return Console.ReadLine()?.Trim() ?? "";
+        return Output.ReadAnswer();
     }
 
     static void Print<T>(ParseResult parsed, T reply, string sentence)

@@ -85,6 +85,7 @@ static class LeaseRepairVerbs
             Output.WriteJson(new
             {
                 written,
+                changed = written && faults.Count > 0,
                 faults = faults.Select(fault => new { fault.Where, error = fault.Error.ToString(), fault.OffsetBytes, fault.Hosts }),
             });
             return;

@@ -28,9 +28,15 @@ static class LeaseVerbs
 
     public static Command Create() => new("lease", "Leases on the LUN: host and SPM leases (show), and named leases")
     {
-        Show(), CreateLease(), List(), LeaseHoldVerb.Create(held, sectorSize), LeaseRepairVerbs.Release(held, sectorSize, json),
-        LeaseRepairVerbs.Repair(held, sectorSize, json), RebuildIndex(), Delete(),
+        Show(), CreateLease(), List(), FullCommands.Create("lease hold"), FullCommands.Create("lease release"),
+        FullCommands.Create("lease repair"), RebuildIndex(), Delete(),
     };
+
+    public static Command Hold() => LeaseHoldVerb.Create(held, sectorSize);
+
+    public static Command Release() => LeaseRepairVerbs.Release(held, sectorSize, json);
+
+    public static Command Repair() => LeaseRepairVerbs.Repair(held, sectorSize, json);
 
     static Command CreateLease()
     {

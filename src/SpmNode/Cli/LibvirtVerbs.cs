@@ -22,17 +22,22 @@ static class LibvirtVerbs
 
     static readonly Option<string> url = CommonOptions.Url();
 
-    public static Command Create() => new("libvirt", "Integration with libvirt") { Setup(), Hook() };
+    public static Command Create() => new("libvirt", "Integration with libvirt") { FullCommands.Create("libvirt setup"), Hook() };
 
-    static Command Setup()
+    public static Command Setup()
     {
+        var json = CommonOptions.Json();
         var command = new Command("setup", "Set up this host's libvirt: the storage pool 'spm' for the disks' paths, and the hook and "
-            + "AppArmor rules if the package has not installed them.") { url };
+            + "AppArmor rules if the package has not installed them.") { url, json };
         command.SetAction(async parsed =>
         {
             await using var node = CommonOptions.NodeAt(parsed, url);
             var suffix = DomainRoute.Current?.Chosen is { Name: not DomainSet.First and var name } ? $"-{name}" : "";
-            await LibvirtSetup.RunAsync(DomainDisks.LibvirtPool + suffix, (await node.PublishPathsAsync()).Directory, Console.Out);
+            var (pool, directory) = (DomainDisks.LibvirtPool + suffix, (await node.PublishPathsAsync()).Directory);
+            var asJson = parsed.GetValue(json);
+            var changed = await LibvirtSetup.RunAsync(pool, directory, asJson ? Console.Error.WriteLine : Console.Out.WriteLine);
+            Output.PrintChange(asJson, new { Pool = pool, Directory = directory }, changed,
+                $"libvirt's storage pool '{pool}' covers the paths of the disks in {directory}");
         });
         return command.In(DomainScope.EachShared);
     }

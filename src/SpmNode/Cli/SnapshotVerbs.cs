@@ -232,7 +232,3 @@ static class SnapshotVerbs
             is (var volume, { } name) ? (volume, name.Trim())
             : throw Refusal.Invalid("specify the snapshot after the disk or guest, as in 'db monday' or '--guest db monday'.");
 }
-
-/// <param name="Disk">The new top volume of the first disk.</param>
-/// <param name="Guest">Null if no guest was running.</param>
-sealed record SnapshotTakenReply(string Name, VolumeReply? Disk, GuestProgress? Guest);

@@ -71,7 +71,19 @@ static class SpaceVerb
                 Output.WriteTable(["", ""], Rows(space));
             }
         });
-        return command.In(parsed => (parsed.GetValue(io) ?? parsed.GetValue(watchdog)) is null ? DomainScope.Home : DomainScope.Storage);
+        return command.ReportsChangeOf(ReadSettingsAsync)
+            .In(parsed => (parsed.GetValue(io) ?? parsed.GetValue(watchdog)) is null ? DomainScope.Home : DomainScope.Storage);
+    }
+
+    static async Task<object?> ReadSettingsAsync(ParseResult parsed, IStoragePool pool)
+    {
+        var domain = await pool.AskAsync(new GetDomainRequest());
+        var space = domain.Space;
+        return new
+        {
+            domain.IoTimeoutSeconds, domain.WatchdogTimeoutSeconds, space.OvercommitPercent, space.ReserveBytes, space.WarnPercent,
+            space.Takeover, space.State, space.Discard, space.MaxDiskBytes, space.Subclusters,
+        }.ToString();
     }
 
     static bool? Switch(ParseResult parsed, Option<string> option) => parsed.GetValue(option)?.Trim().ToLowerInvariant() switch

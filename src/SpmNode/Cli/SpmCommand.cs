@@ -5,8 +5,6 @@ using System.CommandLine.Parsing;
 using System.Runtime.InteropServices;
 using OvirtSpm.SpmNode.Composition;
 using OvirtSpm.SpmNode.Domains;
-using OvirtSpm.SpmNode.Setup;
-using OvirtSpm.Tools.Commands;
 
 namespace OvirtSpm.SpmNode.Cli;
 
@@ -23,29 +21,29 @@ public static class SpmCommand
         [HealthVerb.Name] = HealthVerb.Create,
         ["disk"] = DiskVerbs.Create,
         ["snapshot"] = SnapshotVerbs.Create,
-        ["backup"] = BackupDirectoryVerbs.Create,
+        ["backup"] = () => FullCommands.Create("backup"),
         ["template"] = TemplateVerbs.Create,
         ["guest"] = GuestVerbs.Create,
         ["task"] = TaskVerbs.Create,
-        ["init"] = InitVerbs.Init,
-        ["join"] = InitVerbs.Join,
+        ["init"] = () => FullCommands.Create("init"),
+        ["join"] = () => FullCommands.Create("join"),
         ["host"] = HostCommands.Create,
         ["domain"] = DomainVerbs.Create,
         ["access"] = AccessVerbs.Create,
         ["libvirt"] = LibvirtVerbs.Create,
-        ["ovirt"] = GuestCommands.OvirtVerbs.Create,
+        ["ovirt"] = () => FullCommands.Create("ovirt"),
         ["volume"] = VolumeVerbs.Create,
         ["lease"] = LeaseVerbs.Create,
-        ["node"] = NodeCommands.CreateNode,
-        ["gateway"] = GatewayHost.Create,
-        ["manual"] = ManualVerb.Create,
-        ["doctor"] = DoctorVerb.Create,
+        ["node"] = () => FullCommands.Create("node"),
+        ["gateway"] = () => FullCommands.Create("gateway"),
+        ["manual"] = () => FullCommands.Create("manual"),
+        ["doctor"] = () => FullCommands.Create("doctor"),
         ["events"] = EventsVerb.Create,
         ["journal"] = JournalVerbs.Create,
-        ["metadata"] = () => StorageKinds.Command("metadata").In(DomainScope.Storage),
-        ["image"] = ImageVerbs.Create,
-        ["demo"] = () => DemoVerb.Create().In(DomainScope.None),
-        ["bench"] = BenchVerbs.Create,
+        ["metadata"] = () => FullCommands.Create("metadata"),
+        ["image"] = () => FullCommands.Create("image"),
+        ["demo"] = () => FullCommands.Create("demo"),
+        ["bench"] = () => FullCommands.Create("bench"),
         ["complete"] = () => Manual.NameCompletion.Create(Create),
     };
 
@@ -77,6 +75,8 @@ public static class SpmCommand
     /// <summary>Runs the command as the process's entry point, with signal handling.</summary>
     public static async Task<int> RunAsync(string[] arguments)
     {
+        StandardStreams.FillClosed();
+        PlainConsole.Use();
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, ShutDownOnHangup);
         return await RunAsync(arguments, afterSignal: TimeSpan.FromMinutes(2), CancellationToken.None);
     }
@@ -88,17 +88,27 @@ public static class SpmCommand
         var parsed = TypedCommand.Parse(root, arguments is ["help", .. var about] ? [.. about, "--help"] : arguments);
         var options = parsed.CommandResult.Children.OfType<OptionResult>();
         Failures.Begin(json: options.Any(option => option is { Implicit: false, Option.Name: "--json" }));
+        return await Failures.GuardAsync(() => RunAsync(new TypedCommand(parsed, arguments), afterSignal, stop));
+    }
+
+    static async Task<int> RunAsync(TypedCommand command, TimeSpan? afterSignal, CancellationToken stop)
+    {
+        var parsed = command.Parsed;
+        if (parsed.Action is null || parsed.Action != parsed.CommandResult.Command.Action)
+        {
+            // The help and the suggestions of a usage error need all commands.
+            FullProgram.Require();
+        }
         if (parsed.Errors.Count > 0)
         {
             var usage = UsageErrors.Report(parsed);
-            return arguments is [HealthVerb.Name, ..] ? HealthVerb.UnknownExitCode : usage;
+            return command.Words is [HealthVerb.Name, ..] ? HealthVerb.UnknownExitCode : usage;
         }
         if (UsageErrors.ReportOptionAsName(parsed) is { } exitCode)
         {
             return exitCode;
         }
-        return await Failures.GuardAsync(() =>
-            new DomainRouter(new TypedCommand(parsed, arguments), routed => InvokeAsync(routed, afterSignal, stop)).RunAsync());
+        return await new DomainRouter(command, routed => InvokeAsync(routed, afterSignal, stop)).RunAsync();
     }
 
     static async Task<int> InvokeAsync(ParseResult routed, TimeSpan? afterSignal, CancellationToken stop)

@@ -37,14 +37,14 @@ static class TemplateVerbs
             var fetched = await TerminalProgress.RunAsync("fetching", parsed.GetValue(json), progress => pool.AskAsync(new FetchTemplateRequest(parsed.GetValue(reference)!), progress, stop));
             Output.Print(parsed.GetValue(json), fetched, $"{fetched.Alias ?? fetched.Volume} is on this host; 'spm disk create NAME "
                 + $"--template {Shell.Word(fetched.Alias ?? fetched.Volume)}' creates a disk from it");
-        }),
+        }).ReportsChangeOf(ChangeReports.Volume(reference)),
         Verb("forget", "Remove a template from this host. Volumes created from it are kept.", [reference], async (pool, parsed, _) =>
         {
             var gone = await pool.AskAsync(new ForgetTemplateRequest(parsed.GetValue(reference)!));
             Output.Print(parsed.GetValue(json), gone, $"{gone.Alias ?? gone.Volume} was removed from this host");
         }),
         DiskDeleteVerb.Create(isTemplate: true),
-        StorageKinds.Command("template serve"),
+        FullCommands.Create("template serve"),
     };
 
     /// <summary>Fetches a template with a progress bar. Creating a volume would fetch it too, but without showing progress.</summary>
@@ -83,13 +83,18 @@ static class TemplateVerbs
         var size = new Option<string>("--size") { Description = "for an image that is imported: a virtual size larger than its own" };
         var command = new Command("add", "Add a template. A file or a download is imported now. "
             + "On local storage, a plain file and other sources are copied when they are first needed.")
-            { uri, format, ImportOptions.Checksum, ImportOptions.Disk, size, alias, uuid, devices, lun, url, json };
+            { uri, format, ImportOptions.Checksum, ImportOptions.Disk, size, alias, uuid, IfAbsent.Option, devices, lun, url, json };
         command.SetAction(async (parsed, stop) =>
         {
             var (typed, bytes) = (parsed.GetValue(uri)!, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0);
             var asked = new AddTemplateRequest(
                 parsed.GetValue(uuid) ?? $"{Guid.NewGuid()}", Full(typed), parsed.GetValue(format) ?? "", parsed.GetValue(alias),
                 parsed.GetValue(devices));
+            if (await IfAbsent.ReportPresentAsync(
+                parsed, asked.Alias, () => OpenReader(parsed), template => IfAbsent.IsTemplate(template, asked.Uri), parsed.GetValue(json)))
+            {
+                return;
+            }
             var context = CommandContext.Create(parsed.GetValue(json), stop);
             var file = FileOf(typed);
             using var image = ImportOptions.Stage(context, parsed, file ?? typed, asked.Format, bytes);
@@ -112,7 +117,15 @@ static class TemplateVerbs
                     .RunAsync(image, asked, bytes, stop);
             VolumeOutput.PrintResult("added template", created, parsed.GetValue(json));
         });
-        return command.In(DomainScope.Home);
+        return command.ReportsChangeOf(ChangeReports.NewVolume(uuid))
+            .In(parsed => IfAbsent.NameOf(parsed, parsed.GetValue(alias)) is { } name
+                ? new DomainScope.NewVolume(UniqueAlias: name) { IsForHome = true } : DomainScope.Home);
+    }
+
+    static IStoragePool OpenReader(ParseResult parsed)
+    {
+        var (place, node) = CommonOptions.Target(parsed, lun, url);
+        return place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
     }
 
     /// <returns>The path of a source on this host; null for any other source.</returns>
@@ -127,8 +140,7 @@ static class TemplateVerbs
 
     static async Task<bool> IsLocalAsync(ParseResult parsed)
     {
-        var (place, node) = CommonOptions.Target(parsed, lun, url);
-        await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
+        await using var pool = OpenReader(parsed);
         return LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
     }
 
@@ -149,12 +161,11 @@ static class TemplateVerbs
         {
             return;
         }
-        var (place, node) = CommonOptions.Target(parsed, lun, url);
-        await using var pool = place is null ? TokenClient.OfUser(node!) : StorageKinds.Find(place).OpenReader();
+        await using var pool = OpenReader(parsed);
         var hasVersions = LocalDomain.Is((await pool.AskAsync(new GetDomainRequest())).Kind);
         var rivals = (await pool.AskAsync(ListVolumesRequest.WithoutSizes)).Where(volume => !hasVersions || volume.Role != "template");
         DiskCatalog.RefuseTakenName(name, asked.Template, rivals,
-            advice: "Choose another name. A script that may run again should give the template a fixed --uuid.");
+            advice: "Choose another name. A script that may run again should add --if-absent.");
         await NamesOnHost.RefuseTakenAsync(name, asked.Template);
     }
 

@@ -39,7 +39,10 @@ static class TransferVerbs
             Description = "the volume's UUID; repeating the command with the same UUID creates only one volume",
         };
         var command = new Command("import", "Create a volume from a disk image on this host or on the web.")
-            { file, format, ImportOptions.Checksum, ImportOptions.Disk, become, size, alias, uuid, lun, url, sectorSize, wait, json };
+        {
+            file, format, ImportOptions.Checksum, ImportOptions.Disk, become, size, alias, uuid, IfAbsent.Option,
+            lun, url, sectorSize, wait, json,
+        };
         command.SetAction(async (parsed, stop) =>
         {
             var path = parsed.GetValue(file)!;
@@ -47,6 +50,11 @@ static class TransferVerbs
                 parsed.GetValue(uuid) ?? Guid.NewGuid().ToString(), null, parsed.GetValue(size) is { } given ? Sizes.Parse(given) : 0, parsed.GetValue(become)!,
                 parsed.GetValue(alias), false, ids.Next());
             var (domain, node) = CommonOptions.Target(parsed, lun, url);
+            IStoragePool OpenReader() => StorageKinds.OpenPool(parsed, (domain, node), sectorSize);
+            if (await IfAbsent.ReportPresentAsync(parsed, request.Alias, OpenReader, IfAbsent.IsDisk, parsed.GetValue(json)))
+            {
+                return;
+            }
             // Only 'spm disk import' keeps names unique; the commands of 'spm volume' permit namesakes.
             if (request.Alias is { } name && Synonyms.OriginalOf(parsed.CommandResult.Command) is not null)
             {
@@ -61,7 +69,8 @@ static class TransferVerbs
             VolumeOutput.PrintResult("imported", volume, parsed.GetValue(json));
             VolumeOutput.WarnOfNamesakes(volume);
         });
-        return command.In(parsed => new DomainScope.NewVolume(parsed.GetValue(uuid)));
+        return command.ReportsChangeOf(ChangeReports.NewVolume(uuid))
+            .In(parsed => new DomainScope.NewVolume(parsed.GetValue(uuid), IfAbsent.NameOf(parsed, parsed.GetValue(alias))));
     }
 
     static Command Export()

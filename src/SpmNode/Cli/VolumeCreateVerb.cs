@@ -118,7 +118,8 @@ static class VolumeCreateVerb
                 asJson, created, PlainText.Line($"volume {created.Volume}{(created.Alias is { } named ? $" ('{named}')" : "")} created: "
                 + $"{created.Format}, {SizeText.Format(created.VirtualSizeBytes)}, {SizeText.Format(created.AllocatedBytes)} allocated"));
             VolumeOutput.WarnOfNamesakes(created);
-        }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request).In(parsed =>
+        }, count, size, format, alias, unique, flat, uuid, noZero, whole, parent, now, from, adopt, request)
+        .ReportsChangeOf(ChangeReports.NewVolume(uuid)).In(parsed =>
             new DomainScope.NewVolume(parsed.GetValue(uuid), Parent: parsed.GetValue(parent), Source: parsed.GetValue(from))
             {
                 UniqueAlias = parsed.GetValue(unique) ? parsed.GetValue(alias) ?? parsed.GetValue(name) : null,

@@ -22,7 +22,8 @@ static class VolumeVerbs
     public static Command Create()
     {
         var command = Verbs();
-        foreach (var transfer in TransferVerbs.Create().Append(MoveVerb.Create()).Concat(BackupVerbs.Create()))
+        string[] full = ["volume move", "volume backup", "volume restore"];
+        foreach (var transfer in TransferVerbs.Create().Concat(full.Select(FullCommands.Create)))
         {
             command.Add(transfer);
         }
@@ -51,7 +52,7 @@ static class VolumeVerbs
             {
                 await Console.Error.WriteLineAsync($"spm: {device} does not support discard: the space is free in the pool, but the storage still keeps it allocated");
             }
-        }, request, wipe, discard, withSnapshots).In(DomainScope.Of(reference)),
+        }, request, wipe, discard, withSnapshots).ReportsChangeOf(ChangeReports.Volume(reference)).In(DomainScope.Of(reference)),
         ActivationVerbs.Activate(),
         ActivationVerbs.Check(),
         ActivationVerbs.HandOver(),
@@ -105,7 +106,9 @@ static class VolumeVerbs
             var volume = await (change.IsMerge ? MergeVerbs.RunAsync(pool, parsed, change, parsed.GetValue(json), stop) : pool.AskAsync(change));
             Print(parsed, volume, describe(volume));
             VolumeOutput.WarnOfNamesakes(volume);
-        }, [generation, .. options]).In(DomainScope.Of(reference));
+        }, [generation, .. options])
+        .ReportsChangeOf(name == "reduce" ? ChangeReports.Allocation(reference) : ChangeReports.Volume(reference))
+        .In(DomainScope.Of(reference));
 
     internal static Option<string> PathOption() => new Option<string>("--print")
     {
@@ -141,7 +144,7 @@ static class VolumeVerbs
                 new DiskRunner(context, pool).ChangeAsync(volume, null, new GuestWork.Resize(bytes, expected),
                     () => new VolumeChange.Resize(bytes) { ExpectedGeneration = expected })));
             Print(parsed, changed, $"the virtual size of {DisplayName(changed)} is {SizeText.Format(changed.VirtualSizeBytes)}");
-        }, generation).In(DomainScope.Of(reference));
+        }, generation).ReportsChangeOf(ChangeReports.Volume(reference)).In(DomainScope.Of(reference));
 
     /// <summary>Resolves an increment to an absolute size. Requests carry absolute sizes so that they can safely be repeated.</summary>
     static async Task<(string Volume, long Bytes)> ResolveSizeAsync(
@@ -182,7 +185,8 @@ static class VolumeVerbs
                 var volume = await pool.AskAsync(change with { Volume = parsed.GetValue(reference)! });
                 Print(parsed, volume, volume.Resets == true ? $"{DisplayName(volume)} is reset on each activation"
                     : $"{DisplayName(volume)} is {volume.Legality}, generation {volume.Generation}");
-            }, description, legality, next, reset, generation).In(DomainScope.Of(reference));
+            }, description, legality, next, reset, generation).ReportsChangeOf(ChangeReports.Volume(reference))
+            .In(DomainScope.Of(reference));
     }
 
     static Command Extend()
@@ -207,7 +211,7 @@ static class VolumeVerbs
                 () => pool.AskAsync(new ExtendVolumeRequest(bytes, null, null, null, id) { Volume = volume }));
             Print(parsed, reply, $"{Typed(parsed, reply.Volume)} has {SizeText.Format(reply.AllocatedBytes)} of at most "
                 + $"{SizeText.Format(reply.MaximumBytes)}{(reply.AllocatedBytes < bytes ? "; it grows on demand" : "")}");
-        }, request).In(DomainScope.Of(reference));
+        }, request).ReportsChangeOf(ChangeReports.Allocation(reference)).In(DomainScope.Of(reference));
     }
 
     /// <returns>An option that accepts <c>cow</c>, its synonym <c>qcow2</c>, and <c>raw</c>.</returns>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using OvirtSpm.SpmNode.Settings;
 using OvirtSpm.Workflows.Domains;
@@ -60,8 +59,8 @@ static class DomainList
         rows = [.. await Task.WhenAll(rows.Select(row => WithHealthAsync(row, route, on)))];
         if (asJson)
         {
-            var reply = JsonSerializer.SerializeToNode(rows[0].Status, WireJson.Options) ?? new JsonObject();
-            reply["domains"] = JsonSerializer.SerializeToNode(rows, WireJson.Options);
+            var reply = Output.ToJson(rows[0].Status) ?? new JsonObject();
+            reply["domains"] = Output.ToJson(rows);
             Output.WriteJson(reply);
             return ReportUnavailable(rows);
         }
@@ -84,7 +83,7 @@ static class DomainList
     }
 
     /// <summary>A domain that has not answered is not asked again, because its storage may hang.</summary>
-    static async Task<Row> WithHealthAsync(Row row, DomainRoute route, string? on)
+    static async Task<DomainRow> WithHealthAsync(DomainRow row, DomainRoute route, string? on)
     {
         if (row.Status is not { } status)
         {
@@ -101,7 +100,7 @@ static class DomainList
     /// <remarks>
     /// Reads each domain as well as its node's status, because the status comes from memory and does not reveal hung storage.
     /// </remarks>
-    static async Task<List<Row>> ReadAsync(DomainRoute route, string? on)
+    static async Task<List<DomainRow>> ReadAsync(DomainRoute route, string? on)
     {
         var statuses = DomainQuery.AskAsync(
             TokenClient.OfUser, route.All, async node => await (await node.OnAsync(on)).StatusAsync());
@@ -114,14 +113,14 @@ static class DomainList
                 var ((node, domain, failure), status) = (pair.First, pair.Second.Value);
                 var error = node.Local?.Problem ?? failure?.Message ?? (status?.LeaseMarginSeconds > 0 ? null
                     : "this host has no lease in it: its node is joining, or cannot write to the storage.");
-                return new Row(
+                return new DomainRow(
                     node.Name, node == route.All[0], error is null ? domain!.Space.State ?? "active" : "unavailable",
                     domain?.Lun ?? node.Local?.Options.Lun, domain, status, error);
             }).DefaultIfEmpty().Select(row => row ?? throw domains[0].Failure!),
         ];
     }
 
-    static void Print(List<Row> rows) => Output.WriteTable(
+    static void Print(List<DomainRow> rows) => Output.WriteTable(
         ["DOMAIN", "KIND", "STATE", "SIZE", "FREE", "SPM", "ACTIVE HERE", "LOCATION"],
         rows.Select(row => new[]
         {
@@ -131,8 +130,6 @@ static class DomainList
 
     static string Size(long? bytes) => bytes is { } known ? SizeText.Format(known) : "";
 
-    static int ReportUnavailable(List<Row> rows) =>
+    static int ReportUnavailable(List<DomainRow> rows) =>
         rows.Max(row => row.Error is null ? 0 : Failures.Report($"domain '{row.Name}': {row.Error}", nameof(RefusalCode.Unavailable)));
-
-    sealed record Row(string Name, bool Home, string State, string? Location, DomainReply? Domain, StatusReply? Status, string? Error);
 }

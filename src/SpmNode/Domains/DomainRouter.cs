@@ -53,6 +53,10 @@ sealed class DomainRouter(TypedCommand command, Func<ParseResult, Task<int>> inv
 
     async Task<int> InvokeAsync(ParseResult routed)
     {
+        if (IsOffline || (command with { Parsed = routed }).HasLocation)
+        {
+            FullProgram.Require();
+        }
         if (scope is DomainScope.OfVolumes named)
         {
             await ShortPrefix.CheckAsync(command with { Parsed = routed }, named);

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using OvirtSpm.Workflows.Domains;
 
@@ -79,9 +78,10 @@ static class EveryDomain
     /// <summary>
     /// Preserves the JSON shape of a single domain: lists are concatenated, and an object gets all replies in <c>domains</c>.
     /// </summary>
-    static void PrintJson(List<(string Name, object Reply)> replies)
+    static void PrintJson(List<(string Name, JsonNode Reply)> replies)
     {
-        static JsonObject Fields(object item) => JsonSerializer.SerializeToNode(item, WireJson.Options)!.AsObject();
+        static JsonObject Fields(JsonNode? item) => item!.DeepClone().AsObject();
+        static IEnumerable<JsonNode?> ItemsOf(JsonNode reply) => reply as IEnumerable<JsonNode?> ?? [reply];
         static JsonObject Named(string domain, JsonObject item)
         {
             item.Insert(0, "domainName", domain);
@@ -89,14 +89,18 @@ static class EveryDomain
         }
 
         JsonNode all = new JsonArray(
-            [.. replies.SelectMany(one => (one.Reply as IEnumerable<object> ?? [one.Reply]).Select(it => Named(one.Name, Fields(it))))]);
-        if (replies is [(_, not IEnumerable<object> and var first), ..])
+            [.. replies.SelectMany(one => ItemsOf(one.Reply).Select(item => Named(one.Name, Fields(item))))]);
+        if (replies is [(_, JsonObject first), ..])
         {
             var reply = Fields(first);
+            if (all.AsArray().Any(one => (bool?)one![Output.Changed] == true))
+            {
+                reply[Output.Changed] = true;
+            }
             reply["domains"] = all;
             all = reply;
         }
-        Console.Out.WriteLine(all.ToJsonString(WireJson.Options));
+        Output.WriteJson(all);
     }
 
     sealed record Result(int ExitCode, CollectedOutput Output);

@@ -14,6 +14,9 @@ sealed record TypedCommand(ParseResult Parsed, string[] Words)
     public string? Url => (Value("--url") ?? Environment.GetEnvironmentVariable("SPM_URL")) is { Length: > 0 } url && Takes("--url")
         ? TypedAddress.Parse(url) : null;
 
+    /// <summary>The command opens the storage itself. The router has replaced a domain's name by then.</summary>
+    public bool HasLocation => CommandTarget.Of(Parsed) is { } target ? target.Location is not null : Has("--lun");
+
     public bool Takes(string option) => Option(option) is not null;
 
     public bool Has(string option) => Result(option) is { Implicit: false };

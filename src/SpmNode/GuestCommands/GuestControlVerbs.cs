@@ -48,8 +48,13 @@ static class GuestControlVerbs
         {
             Description = "the hosts on which the pool may start the guest, separated by commas, or all",
         };
-        var command = DefinitionVerbs.Verb("set", "Change when and where the pool starts a registered guest.", SetAsync, Describe);
-        foreach (var option in new Option[] { hosts, order, autostart, restart })
+        var memory = new Option<string>("--memory") { Description = "its memory from its next start on, such as 4G" };
+        var cpus = new Option<int?>("--cpus") { Description = "the number of its processors from its next start on" };
+        var isHardware = false;
+        var command = DefinitionVerbs.Verb(
+            "set", "Change a registered guest's memory and processors, and when and where the pool starts it.",
+            SetAsync, guest => isHardware ? DescribeHardware(guest) : Describe(guest));
+        foreach (var option in new Option[] { hosts, order, autostart, restart, cpus, memory })
         {
             command.Options.Insert(0, option);
         }
@@ -58,9 +63,14 @@ static class GuestControlVerbs
         Task<DefinitionReply> SetAsync(NodeClient node, string guest, ParseResult parsed)
         {
             var removesOrder = parsed.GetValue(order)?.Trim() == "none";
-            return node.SetGuestAsync(guest, new(
+            var request = new GuestSettingsRequest(
                 IsOn(parsed.GetValue(restart)), IsOn(parsed.GetValue(autostart)), removesOrder ? null : OrderOf(parsed.GetValue(order)),
-                HostsOf(parsed.GetValue(hosts) ?? []), removesOrder));
+                HostsOf(parsed.GetValue(hosts) ?? []), removesOrder)
+            {
+                MemoryBytes = parsed.GetValue(memory) is { } size ? MemoryOf(size) : null, Cpus = parsed.GetValue(cpus),
+            };
+            isHardware = request.ChangesDefinition;
+            return node.SetGuestAsync(guest, request);
         }
     }
 
@@ -68,6 +78,10 @@ static class GuestControlVerbs
         new Option<string>(name) { Description = description }.AcceptOnlyFromAmong("on", "off");
 
     static bool? IsOn(string? word) => word is null ? null : word == "on";
+
+    /// <summary>virt-install counts a bare number in MiB, and the other commands of spm in bytes.</summary>
+    static long MemoryOf(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number is > 0 and < 1 << 24
+        ? throw Refusal.Invalid($"'{text}' has no unit. Give one, as in {number}{(number < 256 ? 'G' : 'M')}.") : Sizes.Parse(text);
 
     static int? OrderOf(string? text)
     {
@@ -89,6 +103,9 @@ static class GuestControlVerbs
             _ => names,
         };
     }
+
+    static string DescribeHardware(DefinitionReply guest) => $"gets {SizeText.Format(guest.MemoryBytes ?? 0)} of memory and "
+        + $"{guest.Cpus} processor{(guest.Cpus == 1 ? "" : "s")} at its next start";
 
     static string Describe(DefinitionReply guest) =>
         $"has restart {Word(guest.Restart)}, autostart {Word(guest.Autostart)}, order {(guest.Order is { } order ? $"{order}" : "none")} "

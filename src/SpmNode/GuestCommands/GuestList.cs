@@ -1,53 +1,19 @@
-using System.Text.Json.Serialization;
 using OvirtSpm.SpmNode.Domains;
 using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
-/// <param name="Revision">Null for a guest that is not registered.</param>
-/// <param name="DomainName">Set if the list covers several domains.</param>
-sealed record GuestListEntry(string Name, string State, string? Host, string? Revision, string? DomainName = null)
-{
-    /// <inheritdoc cref="DefinitionReply.Restart"/>
-    public bool? Restart { get; init; }
-
-    /// <inheritdoc cref="DefinitionReply.Wanted"/>
-    public string? Wanted { get; init; }
-
-    /// <inheritdoc cref="DefinitionReply.Reason"/>
-    public string? Reason { get; init; }
-
-    /// <inheritdoc cref="DefinitionReply.Autostart"/>
-    public bool? Autostart { get; init; }
-
-    /// <inheritdoc cref="DefinitionReply.Order"/>
-    public int? Order { get; init; }
-
-    /// <inheritdoc cref="DefinitionReply.Hosts"/>
-    public IReadOnlyList<string>? Hosts { get; init; }
-
-    /// <summary>Null for a guest that is not registered.</summary>
-    public long? MemoryBytes { get; init; }
-
-    /// <summary>The space of its writable disks and their snapshots, in all domains.</summary>
-    public long UsedBytes { get; init; }
-
-    /// <summary>The ids of those disks, or the UUIDs of their tops.</summary>
-    [JsonIgnore]
-    public IReadOnlyList<string> Disks { get; init; } = [];
-}
-
 /// <summary><c>spm guest list --all</c>: the registered guests, and those that any host watches.</summary>
-static class GuestList
+sealed class GuestList(bool withAddresses, bool asJson)
 {
-    public static async Task PrintAsync(NodeClient node, bool asJson)
+    public async Task PrintAsync(NodeClient node)
     {
-        var (guests, disks) = await ReadAsync(node);
-        Print(WithSpace(guests.Select(RowOf), disks), asJson, namesDomains: false);
+        var (guests, disks, runs) = await ReadAsync(node);
+        Print(WithSpace(guests.Select(RowOf), disks), runs, namesDomains: false);
     }
 
     /// <summary>A guest with disks in several domains is listed once, under the one that has its record.</summary>
-    public static async Task<int> PrintAsync(DomainRoute route, string? on, bool asJson)
+    public async Task<int> PrintAsync(DomainRoute route, string? on)
     {
         var answers = await DomainQuery.AskAsync(
             TokenClient.OfUser, route.All, async node => await ReadAsync(await node.OnAsync(on)), DomainQuery.ScanTimeout);
@@ -57,7 +23,8 @@ static class GuestList
         var once = all.GroupBy(guest => (guest.Name, guest.Host)).SelectMany(same =>
             same.Where(guest => guest.Revision is not null)
                 .DefaultIfEmpty(same.First() with { Disks = [.. same.SelectMany(one => one.Disks)] }));
-        Print(WithSpace(once, answers.SelectMany(answer => answer.Value?.Disks ?? [])), asJson, namesDomains: true);
+        var runs = answers.SelectMany(answer => answer.Value?.Runs ?? []);
+        Print(WithSpace(once, answers.SelectMany(answer => answer.Value?.Disks ?? [])), runs, namesDomains: true);
         // Not every domain has the host that --on names.
         var failed = answers.Where(answer => answer.Failure is { } why
             && (answers.All(other => other.Value is null) || why.Code is not (RefusalCode.NotFound or RefusalCode.Unsupported)));
@@ -75,24 +42,40 @@ static class GuestList
         return [.. guests.Select(guest => guest with { UsedBytes = UsedBy(guest) })];
     }
 
-    static async Task<Listing> ReadAsync(NodeClient node)
+    async Task<Listing> ReadAsync(NodeClient node)
     {
+        var runs = withAddresses ? node.AllGuestRunsAsync() : Task.FromResult<IReadOnlyList<GuestRunReply>>([]);
         var guests = await node.DefinitionsAsync(all: true);
         foreach (var host in (await node.HostsAsync()).Where(host => host.MayAnswer() && host.Reached == false))
         {
             CommandContext.Note($"warning: '{host.Name}' does not answer, so only its registered guests are listed");
         }
-        return new(guests, DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())));
+        return new(guests, DiskSummary.Of(await node.AskAsync(new ListVolumesRequest())), await runs);
     }
 
-    static GuestListEntry RowOf(DefinitionReply guest) => new(guest.Name, guest.Verdict?.State ?? guest.State, guest.Host, guest.Revision)
+    GuestListEntry RowOf(DefinitionReply guest) => new(guest.Name, guest.Verdict?.State ?? guest.State, guest.Host, guest.Revision)
     {
         Restart = guest.Restart, Wanted = guest.Wanted, Reason = guest.Verdict?.Reason, Autostart = guest.Autostart, Order = guest.Order,
-        Hosts = guest.Hosts, MemoryBytes = guest.MemoryBytes, Disks = guest.Disks,
+        Hosts = guest.Hosts, MemoryBytes = guest.MemoryBytes, Disks = guest.Disks, Macs = withAddresses ? guest.Macs ?? [] : null,
     };
 
-    static void Print(List<GuestListEntry> guests, bool asJson, bool namesDomains)
+    static GuestListEntry WithRun(GuestListEntry guest, IEnumerable<GuestRunReply> runs)
     {
+        if (runs.MaxBy(one => one.Agent == GuestRunReply.Answered) is { } run)
+        {
+            return guest with { Macs = run.Macs, Addresses = run.Addresses, Agent = run.Agent };
+        }
+        var isUnanswered = guest is { State: DefinitionReply.Running, Revision: not null };
+        return guest with { Addresses = [], Agent = isUnanswered ? GuestRunReply.Silent : null };
+    }
+
+    void Print(List<GuestListEntry> guests, IEnumerable<GuestRunReply> runs, bool namesDomains)
+    {
+        if (withAddresses)
+        {
+            var byGuest = runs.ToLookup(run => (run.Name, (string?)run.Host));
+            guests = guests.ConvertAll(guest => WithRun(guest, byGuest[(guest.Name, guest.Host)]));
+        }
         if (asJson)
         {
             Output.WriteJson(guests);
@@ -110,9 +93,15 @@ static class GuestList
             ("MEMORY", true, one => one.MemoryBytes is { } bytes ? SizeText.Format(bytes) : "–"),
             ("USED", true, one => SizeText.Format(one.UsedBytes)),
         }.FindAll(column => column.IsShown);
+        if (withAddresses)
+        {
+            columns.RemoveAll(column => column.Title is not ("DOMAIN" or "GUEST" or "STATE" or "HOST"));
+            columns.Add(("MAC", true, one => one.Macs is [_, ..] ? string.Join(',', one.Macs) : "–"));
+            columns.Add(("ADDRESSES", true, one => GuestInfoVerb.AddressesOf(one.Agent, one.Addresses)));
+        }
         Output.WriteTable(
             [.. columns.Select(column => column.Title)], guests.Select(one => columns.Select(column => column.Of(one)).ToArray()));
     }
 
-    sealed record Listing(IReadOnlyList<DefinitionReply> Guests, IReadOnlyList<DiskSummary> Disks);
+    sealed record Listing(IReadOnlyList<DefinitionReply> Guests, IReadOnlyList<DiskSummary> Disks, IReadOnlyList<GuestRunReply> Runs);
 }

@@ -38,6 +38,6 @@ sealed class MigrateVerb
         var result = hasMoved ? EvacuatedGuest.Migrated : EvacuatedGuest.Stayed;
         var outcome = new EvacuatedGuest(done.Volume, result) { Host = done.Details?.Host };
         var change = hasMoved ? "has migrated to" : "already runs on";
-        Output.Print(asJson, outcome, PlainText.Line($"guest '{outcome.Guest}' {change} '{outcome.Host}'"));
+        Output.PrintChange(asJson, outcome, hasMoved, PlainText.Line($"guest '{outcome.Guest}' {change} '{outcome.Host}'"));
     }
 }

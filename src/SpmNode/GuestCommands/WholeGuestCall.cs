@@ -4,11 +4,6 @@ using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
-/// <summary>The result of a command that changes a whole guest.</summary>
-/// <param name="Changed">False if an earlier request with the same id has done the work.</param>
-/// <param name="Guest">The guest, or its clone. Null if nothing has changed.</param>
-sealed record GuestChangeReply(bool Changed, DefinitionReply? Guest, string Request);
-
 /// <summary>Has a node change a whole guest, and prints the outcome.</summary>
 /// <param name="id">From <c>--request</c>, or null.</param>
 sealed class WholeGuestCall(string url, string? id, bool asJson, CancellationToken stop)
@@ -34,7 +29,7 @@ sealed class WholeGuestCall(string url, string? id, bool asJson, CancellationTok
     public async Task<GuestChangeReply> RunAsync(string label, GuestRequest change)
     {
         var details = (await SendAsync(label, change)).Details;
-        return new(details?.Changed == true, details?.Guest, request);
+        return new(details?.Changed == true, details?.Guest, request) { Clones = details?.Clones };
     }
 
     public void Print(GuestChangeReply reply, string sentence) =>

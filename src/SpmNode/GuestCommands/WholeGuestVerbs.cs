@@ -3,33 +3,30 @@ using OvirtSpm.SpmNode.Domains;
 
 namespace OvirtSpm.SpmNode.GuestCommands;
 
-/// <summary><c>spm guest clone</c> and <c>delete</c>.</summary>
+/// <summary><c>spm guest rename</c> and <c>delete</c>.</summary>
 static class WholeGuestVerbs
 {
     static readonly Argument<string> guest = WholeGuestCall.Guest();
     static readonly Option<string> url = CommonOptions.Url(), request = WholeGuestCall.Request();
     static readonly Option<bool> json = CommonOptions.Json();
 
-    public static Command Clone()
+    public static Command Rename()
     {
-        var name = new Argument<string>("name") { Description = "name of the new guest" };
-        var restart = new Option<bool>("--restart") { Description = "mark the new guest, so that the SPM keeps it running" };
-        var start = new Option<bool>("--start") { Description = "start the new guest on the host with most free memory" };
-        var command = new Command("clone", "Copy a stopped guest with its disks and UEFI variables. The copy has new addresses and an "
-            + "empty TPM.") { guest, name, restart, start, request, url, json };
+        var name = new Argument<string>("name") { Description = "the guest's new name" };
+        var command = new Command("rename", "Rename a stopped guest, and the disks and files that are named after it.")
+        {
+            guest, name, request, url, json,
+        };
         command.SetAction(async (parsed, stop) =>
         {
-            var (call, copy) = (CallOf(parsed, stop), parsed.GetValue(name)!.Trim());
-            var reply = await call.RunAsync("cloning", new CloneGuestRequest(copy, parsed.GetValue(restart)) { Disk = NameIn(parsed) });
-            if (reply.Changed && !parsed.GetValue(start))
+            var (call, next) = (CallOf(parsed, stop), parsed.GetValue(name)!.Trim());
+            var reply = await call.RunAsync("renaming", new RenameGuestRequest(next) { Disk = await SubjectAsync(parsed, next) });
+            if (reply is { Changed: false, Guest: not null })
             {
-                // The original's host has made the copy, but the user's next virsh command runs here. This host may have no libvirt.
-                await using var node = CommonOptions.NodeAt(parsed, url);
-                await Refusal.OrNullAsync(() => node.StepAsync(new DefinitionStep.Define(copy)));
+                Output.Print(parsed.GetValue(json), reply, PlainText.Line($"guest '{next}' has that name already"));
+                return;
             }
-            var started = parsed.GetValue(start) && reply.Changed ? await StartAsync(parsed, copy) : null;
-            var place = started is null ? "" : $", which is running on '{started.Host}'";
-            call.Print(reply with { Guest = started ?? reply.Guest }, $"cloned guest '{NameIn(parsed)}' to '{copy}'{place}");
+            call.Print(reply, $"renamed guest '{NameIn(parsed)}' to '{next}'");
         });
         return command.In(DomainScope.Home);
     }
@@ -63,20 +60,14 @@ static class WholeGuestVerbs
     static WholeGuestCall CallOf(ParseResult parsed, CancellationToken stop) =>
         new(CommonOptions.UrlOf(parsed, url), parsed.GetValue(request), parsed.GetValue(json), stop);
 
-    static async Task<DefinitionReply> StartAsync(ParseResult parsed, string copy)
+    /// <summary>An interrupted rename may have left a blocked guest that has its new name already.</summary>
+    static async Task<string> SubjectAsync(ParseResult parsed, string next)
     {
-        try
-        {
-            await using var node = CommonOptions.NodeAt(parsed, url);
-            var started = await node.StartGuestAsync(copy, new(Anywhere: true));
-            DefinitionVerbs.Report(started);
-            return started;
-        }
-        catch (Refusal)
-        {
-            CommandContext.Note($"guest '{copy}' was created. To start it, run 'spm guest start {Shell.Name(copy, "--on auto")}'");
-            throw;
-        }
+        await using var node = CommonOptions.NodeAt(parsed, url);
+        var isHalfway = await node.FindGuestAsync(next) is { Unfinished: { } command } renamed
+            && command.StartsWith($"spm guest rename {renamed.Uuid} ", StringComparison.Ordinal)
+            && await node.FindGuestAsync(NameIn(parsed)) is null;
+        return isHalfway ? next : NameIn(parsed);
     }
 
     static string LossOf(GuestInfoReply info, bool withDisks)

@@ -47,7 +47,7 @@ static class Examples
         spm guest info web
         spm guest start web --on auto
         spm guest migrate web --to host2
-        spm guest clone golden web --restart --start
+        spm guest clone golden web1 web2 --restart --start
         spm guest delete web --disks
         spm host maintenance host2 on
         spm host maintenance host2 off --bring-back

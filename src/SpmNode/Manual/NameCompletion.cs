@@ -52,6 +52,10 @@ static class NameCompletion
     static async Task<IEnumerable<string>> NamesAsync(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
+        if (command.Action is null)
+        {
+            FullProgram.Require();
+        }
         var kind = parsed.CommandResult.Children.FirstOrDefault(result => result.Tokens.Any(token => token.Value == Cursor)) switch
         {
             ArgumentResult result => KindOf(command, result.Argument),
@@ -71,6 +75,10 @@ static class NameCompletion
             var answers = await DomainQuery.AskAsync(
                 named is null ? host.All : [named], (domain, _) => NamesAsync(parsed, kind, new NodeClient(domain.Url)), Timeout / 2);
             return answers.SelectMany(answer => answer.Value ?? []);
+        }
+        if (target.Lun is not null)
+        {
+            FullProgram.Require();
         }
         return await NamesAsync(parsed, kind, StorageKinds.OpenPool(parsed, target, Own(CommonOptions.SectorSize())));
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using OvirtSpm.Formats.SpmVolume;
 using OvirtSpm.Node.Setup;
@@ -86,8 +87,7 @@ static class NodeSettings
             builder.AddEnvironmentVariables("SPM__");
             builder.AddInMemoryCollection(OtherNames());
             builder.AddInMemoryCollection(Given(parsed));
-            var options = new NodeOptions();
-            builder.Build().Bind(options);
+            var options = Bind(builder.Build());
             if (parsed.GetValue(devices) is { Length: > 0 } given)
             {
                 // Replace the whole list. The configuration binder merges arrays by index, which would keep the file's remaining entries.
@@ -107,12 +107,28 @@ static class NodeSettings
         try
         {
             var settings = new ConfigurationBuilder().AddInMemoryCollection(SettingsFile.Read(file, optional: false, _ => { })).Build();
-            return Checked(settings.Get<NodeOptions>() ?? new());
+            return Checked(Bind(settings));
         }
         catch (Exception bad) when (bad is IOException or UnauthorizedAccessException or FormatException or InvalidOperationException)
         {
             throw Refusal.Invalid($"{file} cannot be read: {bad.Message}");
         }
+    }
+
+    /// <remarks>The generated binder skips an empty value, so an unset variable in a template would silently give the default.</remarks>
+    static NodeOptions Bind(IConfiguration settings)
+    {
+        foreach (var setting in typeof(NodeOptions).GetProperties())
+        {
+            if (setting.PropertyType.IsPrimitive && settings[setting.Name] is "")
+            {
+                var key = JsonNamingPolicy.CamelCase.ConvertName(setting.Name);
+                throw new FormatException($"'{key}' is empty. Give it a value, or omit it.");
+            }
+        }
+        var options = new NodeOptions();
+        settings.Bind(options);
+        return options;
     }
 
     /// <summary>Accepts <c>SPM__DOMAIN</c> as an alias of <c>SPM__LUN</c>.</summary>

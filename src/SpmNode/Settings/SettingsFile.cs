@@ -21,7 +21,7 @@ static class SettingsFile
         IConfigurationRoot file;
         try
         {
-            file = new ConfigurationBuilder().AddJsonFile(path, optional).Build();
+            file = new ConfigurationBuilder().Add(new SettingsSource { Path = path, Optional = optional }).Build();
         }
         catch (InvalidDataException bad)
         {

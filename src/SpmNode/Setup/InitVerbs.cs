@@ -76,13 +76,20 @@ static class InitVerbs
             Output.WriteTable(["", ""], plan.Rows);
         }
         var isWanted = parsed.GetValue(yes) || !asJson && Output.Confirm();
-        if (isWanted)
+        var changed = isWanted && await plan.DoAsync(what => Console.Error.WriteLine($"spm: {PlainText.Indented(what)}"));
+        if (plan.Libvirt.Warning is { } warning)
         {
-            await plan.DoAsync(what => Console.Error.WriteLine($"spm: {PlainText.Indented(what)}"));
+            await Console.Error.WriteLineAsync($"spm: warning: {PlainText.Line(warning)}");
         }
         if (asJson)
         {
-            Output.WriteJson(new SetupReply(isWanted, plan.Settings, plan.Choice.Config, plan.HasUnit, next));
+            var reply = new SetupReply(
+                isWanted, plan.Settings, plan.Choice.Config, plan.HasUnit, next, plan.Restarts.Words, plan.Libvirt.Warning);
+            Output.WriteChange(reply, changed);
+        }
+        else if (isWanted && !changed)
+        {
+            Console.Out.WriteLine("This host is already set up; nothing was changed.");
         }
         else
         {
@@ -98,4 +105,6 @@ static class InitVerbs
 /// <param name="Config">The path of the settings file.</param>
 /// <param name="Service">The node runs as a service.</param>
 /// <param name="Next">The command to run on every other host.</param>
-sealed record SetupReply(bool Done, HostSettings Settings, string Config, bool Service, string Next);
+/// <param name="Restarts">Whether this host restarts guests, and why.</param>
+/// <param name="Warning">Why libvirt was not set up.</param>
+sealed record SetupReply(bool Done, HostSettings Settings, string Config, bool Service, string Next, string Restarts, string? Warning);

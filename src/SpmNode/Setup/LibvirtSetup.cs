@@ -26,36 +26,48 @@ static class LibvirtSetup
 
     static readonly string[] Daemons = ["libvirtd", "virtqemud"];
 
+    public static bool IsRunning => File.Exists("/run/libvirt/libvirt-sock") || File.Exists("/run/libvirt/virtqemud-sock");
+
+    public static bool IsInstalled => IsRunning || Daemons.Any(daemon => ProcessRunner.Find(daemon, "/usr/sbin") is not null);
+
     /// <param name="directory">The directory that contains the disks' permanent paths.</param>
-    public static async Task RunAsync(string pool, string directory, TextWriter output)
+    /// <returns>False if everything was set up already.</returns>
+    public static async Task<bool> RunAsync(string pool, string directory, Action<string> report)
     {
+        var changed = false;
+        void Changed(string what)
+        {
+            changed = true;
+            report(what);
+        }
+
         if (!HasHook || IsHookOutdated)
         {
-            await InstallAsync("libvirt-hook", Hook, output);
+            await InstallAsync("libvirt-hook", Hook, Changed);
             File.SetUnixFileMode(Hook, File.GetUnixFileMode(Hook) | UnixFileMode.UserExecute);
         }
         if (File.Exists(Abstraction) && !File.Exists(Rules))
         {
-            await InstallAsync("apparmor-libvirt-qemu", Rules, output);
+            await InstallAsync("apparmor-libvirt-qemu", Rules, Changed);
         }
         if (LacksScratchRule)
         {
-            await AppendAsync(Rules, ScratchIds.AppArmorRule, output);
+            await AppendAsync(Rules, ScratchIds.AppArmorRule, Changed);
         }
         if (File.Exists(Abstraction) && !IncludesRules)
         {
-            await AppendAsync(LocalRules, Include, output);
+            await AppendAsync(LocalRules, Include, Changed);
         }
         if (LacksHelperRule)
         {
-            await AppendAsync(LocalHelperRules, HelperRule, output);
+            await AppendAsync(LocalHelperRules, HelperRule, Changed);
         }
         if (File.Exists(Helper) && Directory.Exists("/sys/kernel/security/apparmor"))
         {
             await HostTool.RunAsync("apparmor", "apparmor_parser", "--replace", Helper);
-            await ReloadGuestProfilesAsync(output);
+            await ReloadGuestProfilesAsync(report);
         }
-        await DefinePoolAsync(pool, directory);
+        changed |= await DefinePoolAsync(pool, directory);
         // libvirt looks for hooks when it starts or reloads.
         foreach (var daemon in Daemons.Where(daemon => File.Exists($"/run/{daemon}.pid")))
         {
@@ -65,13 +77,13 @@ static class LibvirtSetup
                 _ = Native.kill(pid, SIGHUP);
             }
         }
-        await output.WriteLineAsync($"libvirt's storage pool '{pool}' covers the paths of the disks in {directory}");
+        return changed;
     }
 
     /// <returns>The findings; empty if libvirt is not running on this host.</returns>
     public static async Task<IReadOnlyList<Finding>> CheckAsync(bool mapsDisks, bool usesDirectory)
     {
-        if (!File.Exists("/run/libvirt/libvirt-sock") && !File.Exists("/run/libvirt/virtqemud-sock"))
+        if (!IsRunning)
         {
             return [];
         }
@@ -121,7 +133,7 @@ static class LibvirtSetup
     static bool LacksScratchRule => File.Exists(Rules) && !Has(Rules, ScratchIds.AppArmorRule);
 
     /// <summary>A running guest has the rules that existed when libvirt last changed its profile.</summary>
-    static async Task ReloadGuestProfilesAsync(TextWriter output)
+    static async Task ReloadGuestProfilesAsync(Action<string> report)
     {
         foreach (var guest in LibvirtFiles.In(LibvirtFiles.RunningFolder(root: ""), "*.xml"))
         {
@@ -134,7 +146,7 @@ static class LibvirtSetup
                 var (code, _, complaint) = await HostTool.CaptureAsync("apparmor", "apparmor_parser", "--replace", "--skip-cache", profile);
                 if (code != 0)
                 {
-                    await output.WriteLineAsync($"guest '{guest.Name}' gets the AppArmor rules at its next start: {complaint.Trim()}");
+                    report($"guest '{guest.Name}' gets the AppArmor rules at its next start: {complaint.Trim()}");
                 }
             }
         }
@@ -142,18 +154,18 @@ static class LibvirtSetup
 
     static bool Has(string path, string text) => File.Exists(path) && File.ReadAllText(path).Contains(text, StringComparison.Ordinal);
 
-    static async Task AppendAsync(string path, string rule, TextWriter output)
+    static async Task AppendAsync(string path, string rule, Action<string> report)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         await File.AppendAllTextAsync(path, $"\n# ovirt-spm\n{rule}\n");
-        await output.WriteLineAsync($"added an AppArmor rule to {path}");
+        report($"added an AppArmor rule to {path}");
     }
 
-    static async Task InstallAsync(string resource, string path, TextWriter output)
+    static async Task InstallAsync(string resource, string path, Action<string> report)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         await File.WriteAllTextAsync(path, Packaged(resource));
-        await output.WriteLineAsync($"installed {path}");
+        report($"installed {path}");
     }
 
     static string Packaged(string resource)
@@ -162,7 +174,8 @@ static class LibvirtSetup
         return content.ReadToEnd();
     }
 
-    static async Task DefinePoolAsync(string pool, string directory)
+    /// <returns>False if the pool was active, and started with libvirt.</returns>
+    static async Task<bool> DefinePoolAsync(string pool, string directory)
     {
         async Task<bool> ListedAsync(params string[] filter) => (await Virsh.CallAsync(["pool-list", "--name", .. filter]))
             .Split('\n', StringSplitOptions.TrimEntries).Contains(pool);
@@ -175,7 +188,9 @@ static class LibvirtSetup
         {
             throw Refusal.Conflict($"libvirt already has a storage pool '{pool}', at {path}. Rename or remove it, and repeat the command.");
         }
+        var wasReady = await ListedAsync("--autostart");
         await Virsh.CallAsync("pool-autostart", pool);
         await Virsh.CallAsync(await ListedAsync() ? "pool-refresh" : "pool-start", pool);
+        return !wasReady;
     }
 }

@@ -1,3 +1,4 @@
+using System.Text;
 using OvirtSpm.Coordination;
 using OvirtSpm.Coordination.Hosts;
 using OvirtSpm.Formats.SpmVolume;
@@ -17,16 +18,30 @@ sealed record SetupChoice(string? Lun, int? SectorSize, string? Name, string? Ad
     int? IoTimeoutSeconds = null, int? WatchdogTimeoutSeconds = null, string? Takeover = null);
 
 /// <summary>The steps that add this machine to a pool. They can be shown before they are performed.</summary>
+/// <param name="Host">Null if the host has its settings already.</param>
 /// <param name="Wanted">The domain to create, or null if it exists.</param>
+/// <param name="Basics">The settings without <paramref name="Restarts"/>.</param>
 sealed record SetupPlan(
-    SetupChoice Choice, HostPreparation Host, string Pool, NewDomain? Wanted, HostSettings Settings, string Watchdog, bool HasUnit)
+    SetupChoice Choice, HostPreparation? Host, Guid Domain, NewDomain? Wanted, HostSettings Basics, string Watchdog, RestartChoice Restarts)
 {
+    public HostSettings Settings => Basics with { RestartGuests = Restarts.IsOn ? true : null };
+
+    /// <summary>Describes the pool.</summary>
+    public string Pool { get; init; } = "";
+
+    /// <summary>The node's options, which determine the paths of its disks.</summary>
+    public NodeOptions Node { get; init; } = new();
+
+    public LibvirtStep Libvirt { get; } = new(Choice.Config);
+
+    public bool HasUnit { get; } = Choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere;
+
     public IReadOnlyList<string[]> Rows =>
     [
         ["pool", Pool], ["name", Settings.Name ?? Environment.MachineName],
         ["address", $"{Settings.Listen}; other hosts reach this one there"], ["watchdog", Watchdog],
-        .. RowsOf(Wanted), .. Host.Plan,
-        ["settings", Choice.Config],
+        .. RowsOf(Wanted), .. Host?.Plan ?? [], ["restarts", Restarts.Words], .. Libvirt.Rows,
+        ["settings", Host is null ? $"{Choice.Config} exists, and stays as it is" : Choice.Config],
         ["service", HasUnit ? "spm-node starts now and at every boot" : $"none for these settings: start the node with '{Start}'"],
     ];
 
@@ -53,7 +68,14 @@ sealed record SetupPlan(
     /// <summary>Plans a new pool. Fails unless the LUN is empty or the directory has no domain.</summary>
     public static async Task<SetupPlan> FirstAsync(SetupChoice choice)
     {
-        HostSettings.RefuseSecond(choice.Config);
+        if (File.Exists(choice.Config))
+        {
+            return await RepeatedSetup.PlanAsync(choice);
+        }
+        if (await FindInterruptedAsync(choice) is { } resumed)
+        {
+            return resumed;
+        }
         var kind = StorageKinds.Named(null, choice.Lun);
         var wanted = NewDomain.ForSite(kind, choice.IoTimeoutSeconds ?? 10, choice.WatchdogTimeoutSeconds, choice.Takeover);
         if (choice.IoTimeoutSeconds is not null)
@@ -70,7 +92,8 @@ sealed record SetupPlan(
         // The creation reports timeouts that are out of range.
         var timing = new LeaseTiming(
             TimeSpan.FromSeconds(Math.Max(1, wanted.IoTimeoutSeconds)), TimeSpan.FromSeconds(Math.Max(0, wanted.WatchdogTimeoutSeconds)));
-        return await OfAsync(choice, host, timing, $"new, on {host.Location}", wanted, () => Task.FromResult(OwnAddress.Choose()));
+        var (settings, watchdog) = await SettingsAsync(choice, host, timing, hosts: []);
+        return new(choice, host, wanted.Uuid, wanted, settings, watchdog, RestartChoice.ForNewPool()) { Pool = $"new, on {host.Location}" };
     }
 
     /// <summary>Refuses a directory that already holds a domain, because with two its path would not identify either.</summary>
@@ -85,7 +108,10 @@ sealed record SetupPlan(
     /// <summary>Plans joining an existing pool, whose details are read from the storage.</summary>
     public static async Task<SetupPlan> NextAsync(SetupChoice choice)
     {
-        HostSettings.RefuseSecond(choice.Config);
+        if (File.Exists(choice.Config))
+        {
+            return await RepeatedSetup.PlanAsync(choice);
+        }
         using var domain = await StorageKinds.Shared(choice.Lun!, choice.SectorSize).OpenControlAreaAsync(readOnly: true);
         var hosts = await JoinedNodesAsync(domain);
         await RecognizeAsync(domain, choice);
@@ -93,51 +119,107 @@ sealed record SetupPlan(
             : $"with {string.Join(", ", hosts.Take(5).Select(host => host.Name))}"
                 + (hosts.Count > 5 ? $" and {hosts.Count - 5} others" : "");
         var prepared = await StorageKinds.Named(null, choice.Lun).PrepareHostAsync(choice.Lun, choice.SectorSize, isNew: false);
-        var pool = $"domain {domain.Uuid} on {choice.Lun}, {known}";
-        return await OfAsync(choice, prepared, domain.Timing, pool, wanted: null, () => AddressAsync(hosts));
+        var (settings, watchdog) = await SettingsAsync(choice, prepared, domain.Timing, hosts);
+        return new(choice, prepared, domain.Uuid, Wanted: null, settings, watchdog, await RestartChoice.OfMembersAsync(domain, hosts))
+        {
+            Pool = $"domain {domain.Uuid} on {choice.Lun}, {known}",
+        };
     }
 
-    /// <summary>Creates the domain if it is new, prepares the host, writes the settings and starts the node's service, if any.</summary>
-    public async Task DoAsync(Action<string> report)
+    /// <summary>Performs the steps that are left: the domain, the host's preparation and settings, libvirt, and the service.</summary>
+    /// <returns>False if none was left.</returns>
+    public async Task<bool> DoAsync(Action<string> report)
+    {
+        if (Host is not null)
+        {
+            await ConfigureAsync(Host, report);
+        }
+        if (File.Exists(NoteOf(Choice)))
+        {
+            File.Delete(NoteOf(Choice));
+        }
+        var changed = await Libvirt.RunAsync(Node, Domain, report) || Host is not null;
+        if (HasUnit)
+        {
+            if (!NodeUnit.IsStarted)
+            {
+                changed = true;
+                report("starting the node; it joins the pool within half a minute");
+            }
+            NodeUnit.Start();
+        }
+        return changed;
+    }
+
+    /// <summary>The file with the UUID and location of the domain that <c>spm init</c> creates. It exists until the settings do.</summary>
+    static string NoteOf(SetupChoice choice) => $"{choice.Config}.init";
+
+    /// <returns>The remaining steps if an earlier <c>spm init</c> on this host has created the domain; otherwise null.</returns>
+    static async Task<SetupPlan?> FindInterruptedAsync(SetupChoice choice)
+    {
+        if (!File.Exists(NoteOf(choice)) || await File.ReadAllLinesAsync(NoteOf(choice)) is not [var uuid, var location])
+        {
+            return null;
+        }
+        choice = choice with { Lun = choice.Lun ?? location };
+        DomainReply domain;
+        try
+        {
+            await using var reader = StorageKinds.Find(choice.Lun, choice.SectorSize).OpenReader();
+            domain = await reader.AskAsync(new GetDomainRequest());
+        }
+        catch (Refusal)
+        {
+            // The domain was not created. The plan for a new one reports what is wrong with the storage.
+            return null;
+        }
+        if (domain.Domain != uuid)
+        {
+            return null;
+        }
+        RepeatedSetup.RequireSameDomain(choice, domain);
+        var plan = await NextAsync(choice);
+        // A clone of the storage has the same UUID.
+        return plan.Settings.Lun == location ? plan with { Restarts = RestartChoice.ForNewPool() } : plan;
+    }
+
+    async Task ConfigureAsync(HostPreparation host, Action<string> report)
     {
         if (Wanted is not null)
         {
-            var address = new DomainAddress(Host.Location, Choice.SectorSize);
-            var created = await StorageKinds.Named(null, Host.Location).CreateAsync(address, Wanted);
-            report($"created domain {created.Domain}");
+            Directory.CreateDirectory(Path.GetDirectoryName(Choice.Config)!);
+            var note = Encoding.UTF8.GetBytes($"{Domain}\n{host.Location}\n");
+            FileReplacement.Write(NoteOf(Choice), note, FileReplacement.Readable, replace: true);
+            await StorageKinds.Named(null, host.Location).CreateAsync(new DomainAddress(host.Location, Choice.SectorSize), Wanted);
+            report($"created domain {Domain}");
         }
         try
         {
-            Host.Apply();
+            host.Apply();
             Settings.Write(Choice.Config);
         }
         catch (Exception failed) when (Wanted is not null && failed is Refusal or IOException or UnauthorizedAccessException)
         {
-            throw new Refusal((failed as Refusal)?.Code ?? RefusalCode.Unavailable, $"{failed.Message} The domain has been created, so "
-                + $"do not repeat 'spm init'. Correct the cause, then run 'spm join --domain {Shell.Word(Host.Location)}' instead.");
+            throw new Refusal((failed as Refusal)?.Code ?? RefusalCode.Unavailable,
+                $"{failed.Message} The domain has been created. Correct the cause, and repeat the command.");
         }
         report($"wrote {Choice.Config}");
-        if (HasUnit)
-        {
-            report("starting the node; it joins the pool within half a minute");
-            NodeUnit.Start();
-        }
     }
 
-    static async Task<SetupPlan> OfAsync(
-        SetupChoice choice, HostPreparation host, LeaseTiming timing, string pool, NewDomain? wanted,
-        Func<Task<System.Net.IPAddress>> address)
+    /// <param name="hosts">The members, whose network determines this host's address.</param>
+    static async Task<(HostSettings Settings, string Watchdog)> SettingsAsync(
+        SetupChoice choice, HostPreparation host, LeaseTiming timing, IReadOnlyList<HostRecord> hosts)
     {
         if (HostRecord.NameProblem(choice.Name ?? Environment.MachineName) is { } problem)
         {
             throw Refusal.Invalid($"{problem}. Choose another --name.");
         }
         var (watchdog, words) = ChooseWatchdog(choice.Watchdog, host, timing);
-        var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await address()}"), watchdog)
+        var settings = new HostSettings(host.Location, choice.Name, Listen(choice.Address ?? $"{await AddressAsync(hosts)}"), watchdog)
         {
             SeparateNetworks = host.HasSeparateNetworks ? true : null,
         };
-        return new SetupPlan(choice, host, pool, wanted, settings, words, choice.Config == HostSettings.DefaultFile && NodeUnit.IsThere);
+        return (settings, words);
     }
 
     static (string Setting, string Words) ChooseWatchdog(string? chosen, HostPreparation host, LeaseTiming timing)
@@ -180,7 +262,7 @@ sealed record SetupPlan(
     }
 
     /// <exception cref="Refusal">The address does not belong to this host.</exception>
-    static string Listen(string address)
+    public static string Listen(string address)
     {
         var hasPort = System.Net.IPEndPoint.TryParse(address, out var endpoint) && endpoint.Port > 0;
         return endpoint is not null && OwnAddress.IsOwn(endpoint.Address)

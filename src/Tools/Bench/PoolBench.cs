@@ -71,7 +71,6 @@ sealed class PoolBench(RunDirectory run, ChildProcesses children, Action<string>
     {
         var lun = await BenchDomain.CreateAsync(run, children, "lun", 12L << 30, BenchDomain.DefaultTimeout, stop);
         using var node = await BenchDomain.LeadAsync(run, children, lun, null, stop);
-        await TimeAsync("1 host", "spm --help", () => SpmAsync("--help"));
         await IdleAsync("1 host", node);
         using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(lun, readOnly: false));
         var others = Enumerable.Range(2, count - 1).Select(id => new Membership(

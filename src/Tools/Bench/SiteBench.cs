@@ -19,29 +19,12 @@ sealed class SiteBench(SitePlan plan, SitePool pool, FuseLuns storage, LunTraffi
 
     public static async Task<IReadOnlyList<PoolFigure>> RunAsync(SitePlan plan, Action<string> progress, CancellationToken stop)
     {
-        if (!Environment.IsPrivilegedProcess || !File.Exists("/dev/fuse"))
-        {
-            throw Refusal.Unavailable("this benchmark needs root and /dev/fuse, with which it adds latency to the storage.");
-        }
-        Leftovers.Remove(progress);
-        using var run = RunDirectory.Create(null, neededBytes: 2L << 30);
-        using var children = new ChildProcesses(run);
-        progress($"ageing a pool with {plan.Guests} guests");
-        var pool = await SitePool.CreateAsync(run, children, plan.Guests, plan.Segments, stop);
-        var traffic = new LunTraffic();
-        using var storage = new FuseLuns(run.At(RunDirectory.MountPoint), [pool.Lun], traffic.Serve, isAsync: true);
-        var lun = Path.Combine(run.At(RunDirectory.MountPoint), Path.GetFileName(pool.Lun));
-        progress("starting three nodes");
-        var nodes = await Task.WhenAll(Enumerable.Range(1, 3).Select(id => NodeProcess.StartAsync(children, run, lun, id, stop)));
-        using var spm = await BenchDomain.WaitForLeaderAsync(nodes, stop);
-        using NodeProcess busy = nodes.First(node => node != spm), observer = nodes.Last(node => node != spm);
-        storage.Latency = plan.Latency;
-
-        var bench = new SiteBench(plan, pool, storage, traffic, progress, stop);
-        await bench.MeasureNodesAsync(spm, busy, observer);
+        using var site = await BenchSite.StartAsync(plan.Guests, plan.Segments, plan.Latency, progress, stop);
+        var bench = new SiteBench(plan, site.Pool, site.Storage, site.Traffic, progress, stop);
+        await bench.MeasureNodesAsync(site.Spm, busy: site.Followers[0], observer: site.Followers[1]);
         // lvm2 takes no lease, so it may change the group only when no node runs.
-        await Task.WhenAll(nodes.Select(node => node.Process.EndAsync(TimeSpan.FromSeconds(20))));
-        await bench.MeasureLvmAsync(lun);
+        await Task.WhenAll(site.Nodes.Select(node => node.Process.EndAsync(TimeSpan.FromSeconds(20))));
+        await bench.MeasureLvmAsync(site.Lun);
         return bench.figures;
     }
 

@@ -19,11 +19,18 @@ namespace OvirtSpm.Tools.Bench;
 /// <param name="Fragmented">The volumes of further disks, with one segment per extent.</param>
 sealed record SitePool(string Lun, string Group, IReadOnlyList<string> Disks, double SegmentsPerExtent, IReadOnlyList<string> Fragmented)
 {
+    /// <summary>The name of a disk that no guest has.</summary>
+    public const string SpareDisk = "spare";
+
     const long DiskBytes = 4L << 40;
     const int ExtentsPerGuest = 100, FragmentedDisks = 40, SpecialExtents = 64;
 
     /// <summary>Kept out of the ageing, for the extends of the benchmark.</summary>
     const int SpareExtents = 8192;
+
+    public static string GuestName(int number) => $"guest{number}";
+
+    public static string DiskName(int number) => $"disk{number}";
 
     /// <param name="segments">Of the fragmented disks.</param>
     public static async Task<SitePool> CreateAsync(
@@ -35,11 +42,11 @@ sealed record SitePool(string Lun, string Group, IReadOnlyList<string> Disks, do
         using var domain = await PoolDomain.OpenAsync(LunAccess.OpenLun(lun, readOnly: false));
         var pool = new OfflineVolumes(domain);
         var fragmented = Enumerable.Range(0, Math.Min(FragmentedDisks, segments)).Select(number => Disk($"old{number}")).ToList();
-        var disks = Enumerable.Range(0, guests).Select(number => Disk($"disk{number}")).ToList();
-        var records = Enumerable.Range(0, guests).Select(number => GuestVolume($"guest{number}")).ToList();
+        var disks = Enumerable.Range(0, guests).Select(number => Disk(DiskName(number))).ToList();
+        var records = Enumerable.Range(0, guests).Select(number => GuestVolume(GuestName(number))).ToList();
         fragmented.Concat(disks).Concat(records).ToList().ForEach(pool.Create);
         AgedDisks.Interleave(pool.Draft, fragmented, segments);
-        var spare = Disk("spare");
+        var spare = Disk(SpareDisk);
         pool.Create(spare);
         OfflineVolumes.Require(pool.Draft.Extend(spare.Name, SpareExtents));
         var segmentsPerExtent = AgedDisks.Age(pool, disks, stop);
@@ -59,7 +66,7 @@ sealed record SitePool(string Lun, string Group, IReadOnlyList<string> Disks, do
     static VolumeSpec Disk(string alias) => new(Guid.NewGuid(), Guid.NewGuid(), VolumeFormat.Cow, DiskBytes, alias, NoZero: true);
 
     static VolumeSpec GuestVolume(string name) =>
-        new(Guid.NewGuid(), Guid.NewGuid(), VolumeFormat.Raw, DomainLimits.ExtentBytes, name + GuestLabel.Suffix, NoZero: true)
+        new(Guid.NewGuid(), Guid.NewGuid(), VolumeFormat.Raw, GuestLabel.SizeBytes, name + GuestLabel.Suffix, NoZero: true)
         {
             Guest = Guid.NewGuid(),
         };

@@ -85,7 +85,7 @@ sealed class TransferBench(RunDirectory run, ChildProcesses children, Action<str
         {
             Directory.Delete(backup, recursive: true);
         }
-        var cost = await TimeAsync(NodeProcess.ProgramPath, Volume(operation switch
+        var cost = await TimeAsync(NodeProcess.CommandPath, Volume(operation switch
         {
             "import" => ["import", Source, "--format", "raw", "--alias", disk],
             "export" => ["export", disk, Output, "--format", "raw"],

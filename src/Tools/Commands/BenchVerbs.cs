@@ -7,11 +7,15 @@ namespace OvirtSpm.Tools.Commands;
 static class BenchVerbs
 {
     public static Command Create() => new("bench",
-        "Benchmark disks, extends, failover, images, leases, snapshots, transfers, messages, large pools and a whole site")
+        "Benchmark commands, disks, extends, failover, images, leases, snapshots, transfers, messages, large pools and a whole site")
     {
-        DiskBenchVerb.Create(), Extend(), FailoverBenchVerb.Create(), ImageBenchVerb.Create(), LeaseBenchVerb.Create(), Live(),
-        MessagesBenchVerb.Create(), PoolBenchVerb.Create(), SiteBenchVerb.Create(), TransferBenchVerb.Create(),
+        CommandsBenchVerb.Create(), DiskBenchVerb.Create(), Extend(), FailoverBenchVerb.Create(), ImageBenchVerb.Create(),
+        LeaseBenchVerb.Create(), Live(), MessagesBenchVerb.Create(), PoolBenchVerb.Create(), SiteBenchVerb.Create(),
+        TransferBenchVerb.Create(),
     };
+
+    public static Option<int> Number(string name, string description, int usual) =>
+        new(name) { Description = description, DefaultValueFactory = _ => usual };
 
     static Command Live()
     {

@@ -8,10 +8,10 @@ static class SiteBenchVerb
 {
     public static Command Create()
     {
-        var guests = Number("--guests", "number of registered guests, each with one disk", 600);
-        var segments = Number("--segments", "number of segments in further, fragmented disks", 30000);
-        var latency = Number("--latency", "milliseconds that each storage request takes", 2);
-        var seconds = Number("--seconds", "duration of the count of an idle host's requests", 30);
+        var guests = BenchVerbs.Number("--guests", "number of registered guests, each with one disk", 600);
+        var segments = BenchVerbs.Number("--segments", "number of segments in further, fragmented disks", 30000);
+        var latency = BenchVerbs.Number("--latency", "milliseconds that each storage request takes", 2);
+        var seconds = BenchVerbs.Number("--seconds", "duration of the count of an idle host's requests", 30);
         var json = CommonOptions.Json();
         var command = new Command("site", "Measure three nodes in an old pool on storage with latency, compared with lvextend.")
             { guests, segments, latency, seconds, json };
@@ -31,7 +31,4 @@ static class SiteBenchVerb
         });
         return command;
     }
-
-    static Option<int> Number(string name, string description, int usual) =>
-        new(name) { Description = description, DefaultValueFactory = _ => usual };
 }

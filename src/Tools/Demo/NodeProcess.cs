@@ -33,6 +33,10 @@ sealed class NodeProcess : IDisposable
     /// <summary>The running executable, so that the demo's nodes are of the same build.</summary>
     public static string ProgramPath => Environment.ProcessPath ?? throw new InvalidOperationException("this process has no executable");
 
+    /// <summary>The <c>spm</c> that users type, whose start a benchmark must include: the native one, if there is one.</summary>
+    public static string CommandPath =>
+        Path.Combine(Path.GetDirectoryName(ProgramPath)!, "native/spm") is var native && File.Exists(native) ? native : ProgramPath;
+
     public Task<VolumeReply> CreateVolumeAsync(CreateVolumeRequest request, CancellationToken stop) =>
         Api.AskAsync(request).WaitAsync(stop);
 

@@ -222,12 +222,16 @@ abstract class LeadingPool(OperationJournal journal, IControlArea area, PoolFenc
 
     async Task<VolumeReply> ChangeGuestVolumeAsync(GuestVolumeRequest asked)
     {
-        if (asked.Name is not null)
+        if (asked is { Name: not null, Renames: not true })
         {
             return await AdmitCreationAsync(GuestVolumeRules.Creation(asked), null, null, CancellationToken.None);
         }
         var volume = Known(asked.Volume) is { } found && found.Guest == asked.Guest ? found
             : throw Refusal.NotFound($"guest {asked.Guest} has no volume {asked.Volume}.");
+        if (asked.Name is not null)
+        {
+            return await parts.Admission.RenameGuestVolumeAsync(parts.Work.Find(volume.Volume), asked.Name, one => ChangeAsync(one, null));
+        }
         // H9: a new raw disk could otherwise read the TPM's keys from the freed extents.
         await parts.Handlers.AnswerAsync(new DeleteVolumeRequest(volume.Volume, Wipe: true), null, CancellationToken.None);
         return volume;

@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using OvirtSpm.DataPath.Nbd;
 using OvirtSpm.DataPath.Nbd.Client;
 
@@ -12,18 +11,19 @@ static class BackupCopy
 
     /// <param name="openBase">Opens the backup that an increment is based on; it returns null if that is stored elsewhere.</param>
     public static async Task<WrittenBackup> WriteAsync(
-        BackupExport export, Func<Task<LayeredDisk?>> openBase, BackupWriter writer, string path, IProgress<double> progress,
+        RunningExport source, Func<Task<LayeredDisk?>> openBase, BackupWriter writer, string path, IProgress<double> progress,
         CancellationToken stop)
     {
+        var export = source.Disk;
         var (changed, same) = (new List<DiskRun> { new(0, export.SizeBytes, Zero: false) }, new List<DiskRun>());
         if (export.Context is not null)
         {
-            await using var bitmap = await ConnectAsync(export, export.Context, stop);
+            await using var bitmap = await source.ConnectAsync(export.Context, stop);
             var bits = await NbdRuns.ReadAsync(bitmap, changed, state => !state.HasFlag(Dirty), stop);
             changed = bits.FindAll(run => !run.Zero);
             same = [.. bits.Where(run => run.Zero).Select(run => run with { Zero = false, Same = true })];
         }
-        await using var disk = await ConnectAsync(export, null, stop);
+        await using var disk = await source.ConnectAsync(null, stop);
         // Query zero ranges twice. QEMU checks the scratch volume and then the disk, so data that the guest zeroes in between looks like a
         // hole. By the second query, that data is in the scratch volume.
         var first = await NbdRuns.ReadAsync(disk, changed, NbdRuns.IsZero, stop);
@@ -39,17 +39,5 @@ static class BackupCopy
                 throw new IOException($"QEMU cannot read volume {export.Volume} at {at}: error {error}.");
             }
         });
-    }
-
-    static async Task<NbdClient> ConnectAsync(BackupExport export, string? context, CancellationToken stop)
-    {
-        var client = await NbdClient.ConnectAsync(
-            new UnixDomainSocketEndPoint(export.Socket), export.Socket, export.Volume, withMap: true, stop, context);
-        if (client.HasMap && client.SizeBytes >= export.SizeBytes)
-        {
-            return client;
-        }
-        await client.DisposeAsync();
-        throw Refusal.Conflict($"the NBD server at {export.Socket} does not export the backup of volume {export.Volume}.");
     }
 }

@@ -44,14 +44,9 @@ sealed class BackupLayer(string name, IImageFile file) : MappedLayer(file)
         }
     }
 
-    public override async ValueTask ReadAsync(long offsetBytes, Memory<byte> buffer)
+    public override async ValueTask ReadCompressedAsync(long offsetBytes, Memory<byte> buffer)
     {
         var extent = ExtentAt(offsetBytes);
-        if (extent.Kind == MapKind.Data)
-        {
-            await base.ReadAsync(offsetBytes, buffer);
-            return;
-        }
         // An L2 entry can describe a frame of up to two clusters.
         using var scratch = MemoryPool<byte>.Shared.Rent(3 * Cluster);
         for (var at = offsetBytes - extent.Start; buffer.Length > 0;)

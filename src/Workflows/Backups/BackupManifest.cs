@@ -141,7 +141,7 @@ sealed record BackupManifest(int Version, string Id, string Checkpoint, string? 
             var text = new byte[Math.Min(file.Length, LongestBytes + 1)];
             file.ReadExactly(text);
             return text.Length <= LongestBytes
-                && JsonSerializer.Deserialize<BackupManifest>(new MemoryStream(text), WireJson.Options)
+                && JsonSerializer.Deserialize(new MemoryStream(text), ManifestJson.Stored.BackupManifest)
                     is { Version: Current, Id: not null, Checkpoint: not null, Image: not null, Sha256: not null } read
                 && Guid.TryParse(read.Image, out var image) && Guid.TryParse(read.DiskId, out var disk)
                 && (read.Base is not null || read.Since is null)

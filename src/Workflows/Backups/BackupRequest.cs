@@ -2,7 +2,7 @@ namespace OvirtSpm.Workflows.Backups;
 
 /// <summary>Writes one export of a running guest to a file; see <see cref="BackupCopy.WriteAsync"/>.</summary>
 delegate Task<WrittenBackup> CopyExport(
-    BackupExport export, Func<Task<LayeredDisk?>> openBase, BackupWriter writer, string path, IProgress<double> progress,
+    RunningExport source, Func<Task<LayeredDisk?>> openBase, BackupWriter writer, string path, IProgress<double> progress,
     CancellationToken stop);
 
 /// <summary>What <c>spm backup create</c> is asked to write.</summary>
@@ -22,7 +22,7 @@ sealed record BackupRequest(string Directory, GuestWork.Backup Work)
     /// <summary>Name patterns of the disks and guests to skip.</summary>
     public IReadOnlyList<string> Excluded { get; init; } = [];
 
-    /// <summary>The host of the guest; null for this one.</summary>
+    /// <summary>The host of the guest; null to look for it.</summary>
     public string? On { get; init; }
 
     public bool IsNewDirectory { get; init; }

@@ -12,6 +12,10 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     readonly string directory = request.Directory;
     readonly BackupMetric metric = new(context);
     readonly List<DomainSurvey> domains = [];
+
+    /// <summary>The domains as the guest's host sees them; the same as <see cref="domains"/> if that is this host.</summary>
+    readonly List<DomainSurvey> views = [];
+
     readonly List<BackupReply> written = [];
     readonly List<Exception> failures = [];
     bool hasSilentDomain;
@@ -44,6 +48,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
             throw Refusal.Unavailable($"no backup was written, because the directory {directory} does not exist. Mount it, or create it.");
         }
         await SurveyAsync(nodes);
+        await SurveyGuestHostAsync();
         var catalog = new BackupCatalog(directory, PlainFile.OpenImage, images: []);
         var selection = await SelectAsync(catalog);
         await LeaveOutDoublesAsync(selection);
@@ -85,19 +90,50 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
 
     async Task AddDomainAsync(DomainNode domain)
     {
-        var survey = await DomainSurvey.ReadAsync(context, domain, request.On);
+        var survey = await DomainSurvey.ReadAsync(context, domain);
         await using var node = context.Connect(domain.Url);
         await BackupDirectory.PrepareAsync(node, directory, marks: request.IsAutomatic, request.IsNewDirectory, context.Warn);
         domains.Add(survey);
+    }
+
+    async Task SurveyGuestHostAsync()
+    {
+        if (await new GuestHost(context, domains).FindAsync(request.Work.Guest, request.On) is not { } host)
+        {
+            views.AddRange(domains);
+            return;
+        }
+        var shared = domains.FindAll(domain => GuestHost.IsMember(domain, host));
+        foreach (var domain in shared)
+        {
+            try
+            {
+                views.Add(await domain.ReadOnAsync(context, host));
+            }
+            catch (Refusal failed) when (shared.Count > 1)
+            {
+                hasSilentDomain = true;
+                Fail($"domain '{domain.Node.Name}'", failed);
+            }
+        }
+        if (views is [])
+        {
+            throw Refusal.Unavailable($"no backup was written, because host '{host}' does not answer. 'spm health' shows its state.");
+        }
+        var coversAll = !hasSilentDomain && (CoversHost || context.Domains.All.Count < 2);
+        if (coversAll && request.Work.Guest is { } guest && !request.NamesDisks)
+        {
+            GuestHost.RequireAllDisks(views, guest);
+        }
     }
 
     async Task<BackupSelection> SelectAsync(BackupCatalog catalog)
     {
         if (request.NamesDisks)
         {
-            return new(await FindNamedAsync(domains[0]), []);
+            return new(await FindNamedAsync(views[0]), []);
         }
-        foreach (var unlisted in domains.Select(domain => domain.GuestFailure).OfType<Refusal>())
+        foreach (var unlisted in views.Select(domain => domain.GuestFailure).OfType<Refusal>())
         {
             Fail("libvirt's stopped guests could not be listed", unlisted);
         }
@@ -107,7 +143,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         }
         try
         {
-            return BackupSelection.OfGuest(domains, guest);
+            return BackupSelection.OfGuest(views, guest);
         }
         catch (Refusal) when (failures is not [])
         {
@@ -120,11 +156,19 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     {
         await using var node = context.Connect(domain.Node.Url);
         List<BackupDisk> found = [];
+        Dictionary<string, DomainSurvey> writers = [];
         foreach (var name in request.Work.Disks!)
         {
             try
             {
-                found.Add(domain.Describe(await node.AskAsync(new GetVolumeRequest(name))));
+                var top = await node.AskAsync(new GetVolumeRequest(name));
+                var view = domain;
+                // For the disk of a dead host, the SPM's refusal says how to release it.
+                if (domain.OtherWritersOf(top).FirstOrDefault(domain.LiveHosts.Contains) is { } host)
+                {
+                    view = writers[host] = writers.GetValueOrDefault(host) ?? await domain.ReadOnAsync(context, host);
+                }
+                found.Add(view.Describe(top));
             }
             catch (Refusal unknown) when (request.IsAutomatic)
             {
@@ -154,7 +198,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
         var (all, own) = (context.Domains.All, domains[0].Node.Url);
         var uncovered = CoversHost || all.All(domain => domain.Url != own) ? [] : all.Where(domain => domain.Url != own);
         var answers = await DomainQuery.AskAsync(
-            uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain, request.On), probe: DomainQuery.ProbeOf(context.Connect));
+            uncovered, (domain, _) => DomainSurvey.ReadAsync(context, domain), probe: DomainQuery.ProbeOf(context.Connect));
         List<DomainSurvey> surveyed = [.. domains, .. answers.Select(answer => answer.Value).OfType<DomainSurvey>()];
         foreach (var disk in context.Doubles is { } marks ? selection.Doubtful(surveyed, surveyed.Count >= all.Count, marks) : [])
         {
@@ -291,7 +335,7 @@ sealed class BackupRun(WorkflowContext context, BackupRequest request)
     bool IsComplete(List<BackupDisk> group)
     {
         var uuids = group.SelectMany(disk => disk.Guests).Select(guest => guest.Uuid).ToHashSet();
-        var targets = domains.SelectMany(domain => domain.Guests).Where(guest => uuids.Contains(guest.Uuid))
+        var targets = views.SelectMany(domain => domain.Guests).Where(guest => uuids.Contains(guest.Uuid))
             .SelectMany(guest => guest.Disks.Where(disk => !disk.ReadOnly), (guest, disk) => (guest.Uuid, disk.Target, disk.Volume))
             .GroupBy(one => (one.Uuid, one.Target));
         return !hasSilentDomain || targets.All(target => target.Any(one => one.Volume is not null));

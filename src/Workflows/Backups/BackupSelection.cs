@@ -36,7 +36,7 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
     }
 
     /// <summary>The disks that a running guest has open, or else those in the definition of a stopped one.</summary>
-    /// <exception cref="Refusal">The guest is unknown, or runs on another host.</exception>
+    /// <exception cref="Refusal">The guest is unknown, or another host uses its disk.</exception>
     public static BackupSelection OfGuest(IReadOnlyList<DomainSurvey> domains, string name)
     {
         var disks = DisksOf(domains).FindAll(disk => disk.HasGuest(name) && disk.Top is { Role: not "template", Format: not "tree" });
@@ -49,13 +49,13 @@ sealed record BackupSelection(List<BackupDisk> Chosen, List<SkippedDisk> Skipped
         var host = domains[0].Status.Name;
         if (disks is [])
         {
-            throw Refusal.NotFound($"host '{host}' has no guest '{name}' with disks in this pool. Run the backup on its host, or "
-                + "specify the disks.");
+            throw Refusal.NotFound($"host '{host}' has no guest '{name}' with disks in this pool. If it is stopped and defined on "
+                + "another host, specify that host with --on.");
         }
         if (disks.Find(disk => disk is { Top.ActiveOn: not [], WatchedAs: null, IsWrittenHere: false }) is { } active)
         {
             throw Refusal.NotFound($"guest '{name}' does not run on host '{host}', but its disk '{active.Name}' is active on "
-                + $"{string.Join(", ", DiskSummary.HostsOf(active.Top))}. Run the backup there.");
+                + $"{string.Join(", ", DiskSummary.HostsOf(active.Top))}. Repeat the backup once the disk is released there.");
         }
         return new(disks, []);
     }

@@ -43,6 +43,8 @@ sealed class CopiedDefinition(string name, Action<string> note)
     {
         root.SetElementValue("name", name);
         root.SetElementValue("uuid", Guid.NewGuid());
+        // virt-manager shows the title in place of the name.
+        root.Elements("title").Remove();
         root.Elements("sysinfo").Descendants("entry").Where(entry => (string?)entry.Attribute("name") == "uuid").Remove();
         // libvirt then derives the NVRAM's path from the new name.
         root.Elements("os").Elements("nvram").Nodes().Remove();

@@ -1,3 +1,4 @@
+using OvirtSpm.Api.Http;
 using OvirtSpm.Workflows.Disks;
 
 namespace OvirtSpm.Workflows.Backups;
@@ -36,7 +37,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         {
             await GuardAsync(part, () => RunningGuest.ChooseAsync(context, part[0].Url, WorkOf(part),
                 live: running => SaveAloneAsync(part, running, progress),
-                stopped: isActive => DeferAsync(part, isActive, stopped), request.On));
+                stopped: isActive => DeferAsync(part, isActive, stopped), part[0].Domain.On));
         }
         if (stopped is not [])
         {
@@ -86,7 +87,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         Dictionary<string, DomainSurvey> current = [];
         foreach (var domain in domains)
         {
-            current[domain.Node.Url] = await domain.RefreshAsync(context, request.On);
+            current[domain.Node.Url] = await domain.RefreshAsync(context);
         }
         for (var at = 0; at < disks.Count; at++)
         {
@@ -118,7 +119,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
     GuestWork.Backup WorkOf(List<BackupDisk> part)
     {
         var work = request.Work with { IdleSeconds = IdleSeconds, ReadsOnlyChanges = true };
-        var isRunning = part[0].WatchedAs == work.Guest && (part[0].IsWrittenHere || request.On is not null);
+        var isRunning = part[0].WatchedAs == work.Guest && part[0].IsWrittenHere;
         if (IsIndivisible || !request.IsAutomatic && isRunning)
         {
             return work;
@@ -176,6 +177,12 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
             await running.CancelAsync();
             throw Refusal.Unavailable($"guest '{GuestName}' has just started, so its disks would not show one instant. Repeat the backup.");
         }
+        // H13: the definition and the firmware state would come from the wrong host. And --all leaves the guest to its new one.
+        if (TaskId.Parse(running.Reply.Task).Host != part[0].Domain.Status.HostId)
+        {
+            await running.CancelAsync();
+            throw Refusal.Unavailable($"guest '{GuestName}' has moved to another host since the backup began. Repeat the backup.");
+        }
         ReportQuiescing(await SaveRunningAsync(part, running, await CaptureAsync(), leader: null, progress));
         return true;
     }
@@ -186,7 +193,7 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
     {
         await using var snapshots = new LocalSnapshots(context, local);
         await using var instant = new SharedInstant(context) { WhilePaused = snapshots.TakeAsync };
-        var tasks = await instant.TakeAsync([.. parts.Select(part => (part[0].Url, request.On, (GuestWork)WorkOf(part)))]);
+        var tasks = await instant.TakeAsync([.. parts.Select(part => (part[0].Url, part[0].Domain.On, (GuestWork)WorkOf(part)))]);
         var turn = 0;
         // Polling keeps the tasks that wait for their turn from reaching their idle timeout.
         var waits = tasks.Select((task, at) => task.FollowAsync(null, context.Stop, _ => Volatile.Read(ref turn) >= at)).ToList();
@@ -222,13 +229,13 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
     {
         var task = await running.FollowAsync(progress, context.Stop, isEnough: now => now.Guest?.Exports is not null);
         using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(context.Stop);
-        // Polling the task keeps it from reaching its idle timeout.
-        var following = running.FollowAsync(null, giveUp.Token);
+        var following = KeepAliveAsync(running, giveUp);
         try
         {
             foreach (var export in task.Guest!.Exports!)
             {
-                await StageRunningAsync(part[0].Domain, export, task with { Guest = leader ?? task.Guest }, taken, progress);
+                var source = new RunningExport(export, running.Node, task.Task, part[0].Domain);
+                await StageRunningAsync(source, leader ?? task.Guest, taken, progress, giveUp.Token);
             }
             await running.Node.FinishBackupAsync(task.Task);
         }
@@ -252,6 +259,21 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
         return task.Guest!;
     }
 
+    /// <summary>Polling the task keeps it from reaching its idle timeout.</summary>
+    static async Task KeepAliveAsync(RunningGuest running, CancellationTokenSource giveUp)
+    {
+        try
+        {
+            await running.FollowAsync(null, giveUp.Token);
+        }
+        catch (Refusal)
+        {
+            // A host that has died or hangs closes no connection, so the copy would wait for it.
+            await giveUp.CancelAsync();
+            throw;
+        }
+    }
+
     void ReportQuiescing(GuestProgress guest)
     {
         if (guest.AgentFailed)
@@ -265,19 +287,15 @@ sealed class GroupBackup(WorkflowContext context, BackupRequest request, BackupC
     }
 
     async Task StageRunningAsync(
-        DomainSurvey domain, BackupExport export, TaskReply task, DateTimeOffset taken, IProgress<double> progress)
+        RunningExport source, GuestProgress guest, DateTimeOffset taken, IProgress<double> progress, CancellationToken stop)
     {
+        var (export, domain) = (source.Disk, source.Domain);
         await using var node = context.Connect(domain.Node.Url);
-        var volume = await node.AskAsync(new GetVolumeRequest(export.Volume));
+        var volume = await node.AskAsync(new GetVolumeRequest(export.Volume), null, stop);
         var plan = request.IsAutomatic ? Plans[export.Volume] : null;
-        var state = new DiskState(domain.Describe(volume), export, task.Task, taken, plan, plan?.Checkpoint) { Guest = task.Guest };
-        if (!File.Exists(export.Socket))
-        {
-            throw Refusal.Conflict(
-                $"{export.Socket} does not exist on this host. Run the backup as root on the host of guest '{GuestName}'.");
-        }
+        var state = new DiskState(domain.Describe(volume), export, source.Task, taken, plan, plan?.Checkpoint) { Guest = guest };
         await folder.StageAsync(state, file =>
-            request.CopyExport(export, () => folder.OpenBaseAsync(volume, export.Base), request.Writer, file, progress, context.Stop));
+            request.CopyExport(source, () => folder.OpenBaseAsync(volume, export.Base), request.Writer, file, progress, stop));
     }
 
     async Task SaveStoppedAsync(List<BackupDisk> stopped, IProgress<double> progress)

@@ -63,7 +63,7 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
     async Task CaptureAsync(GuestUserReply guest, List<BackupDisk> own)
     {
         await using var node = context.Connect(own[0].Url);
-        await node.OnAsync(request.On);
+        await node.OnAsync(own[0].Domain.On);
         if (await node.StepAsync(new DefinitionStep.Export($"{guest.Uuid}")) is not { Data: { } data, Warnings: var warnings })
         {
             return;
@@ -142,7 +142,9 @@ sealed class GuestBackup(WorkflowContext context, BackupRequest request, IReadOn
             {
                 var cause = disk.ReadOnly ? "is read-only" : "was not saved in this run";
                 var instead = backup is null ? "lacks it" : $"has it from checkpoint '{backup.Manifest.Checkpoint}'";
-                context.Warn($"{disk.Target} of guest '{definition.Name}' {cause}, so the guest's backup {instead}");
+                // A read-only disk, such as a seed that many guests share, needs no new backup in every run.
+                Action<string> report = disk.ReadOnly && backup is not null ? context.Note : context.Warn;
+                report($"{disk.Target} of guest '{definition.Name}' {cause}, so the guest's backup {instead}");
             }
         }
         ArchiveFolder.Write(folder, archive with { Disks = entries });

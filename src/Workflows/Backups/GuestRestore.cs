@@ -45,6 +45,10 @@ sealed class GuestRestore(WorkflowContext context, GuestSource source, string? c
             }
         }
         await source.DefineAsync(node, guest);
+        if (copyName is not null)
+        {
+            context.Note("inside, the copy is its original, with the same host name, machine id, SSH host keys and fixed addresses");
+        }
         return guest;
     }
 

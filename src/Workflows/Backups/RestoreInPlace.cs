@@ -31,7 +31,7 @@ sealed class RestoreInPlace(WorkflowContext context, GuestSource source)
         {
             context.Note($"guest '{guest.Name}' was named '{name}' in that backup, and keeps its present name");
             name = guest.Name;
-            archive = archive with { Definition = PortableXml.Edit(archive.Definition, copy => copy.Root.SetElementValue("name", name)) };
+            archive = archive with { Definition = RenamedDefinition.Of(archive.Definition, name) };
         }
         await source.VerifyAsync();
         List<string> kept = [];

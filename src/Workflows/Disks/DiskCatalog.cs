@@ -80,13 +80,20 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
         }
     }
 
-    public static async Task<DiskSummary> SummaryAsync(IStoragePool pool, string disk)
+    /// <summary>Finding the disk also brings the sizes of its own layers up to date.</summary>
+    public static async Task<DiskSummary> SummaryAsync(IStoragePool pool, string disk) =>
+        await SummaryAsync(pool, await FindAsync(pool, disk), disk);
+
+    /// <summary>The same in a node. On a LUN, the list of volumes alone answers for the UUID of a disk's top.</summary>
+    /// <remarks>R54: in a directory, only a request for the volume reveals what other programs have changed.</remarks>
+    public static async Task<DiskSummary> OwnSummaryAsync(Api.Http.INodeService node, string disk)
     {
-        // This also brings the sizes of the disk's own layers up to date.
-        var top = await FindAsync(pool, disk);
-        var volumes = await pool.AskAsync(ListVolumesRequest.WithoutSizes);
-        return DiskSummary.Of(volumes).FirstOrDefault(one => one.Top.Volume == top.Volume)
-            ?? throw Refusal.Conflict($"disk '{disk}' has just been changed. Try again.");
+        if (node.Status().Kind == "block" && Guid.TryParseExact(disk, "D", out _)
+            && await FindListedAsync(node, disk) is { Top.Role: not "internal" } listed)
+        {
+            return listed;
+        }
+        return await SummaryAsync(node, disk);
     }
 
     public async Task<IReadOnlyList<DiskInfoReply>> ListAsync() =>
@@ -94,14 +101,26 @@ sealed class DiskCatalog(WorkflowContext context, IStoragePool pool)
 
     public async Task<DiskInfoReply> GetAsync(string disk)
     {
-        var found = (await DescribeAsync([await SummaryAsync(pool, disk)]))[0];
+        var top = await FindAsync(pool, disk);
+        var describing = DescribeAsync(top, disk);
         if (pool is not NodeClient node)
         {
-            return found;
+            return await describing;
         }
-        var (defined, silent) = await DependentGuests.InPoolAsync(context.Connect, node, found.Volume);
-        return found with { DefinedIn = defined, UncheckedHosts = silent };
+        var asking = DependentGuests.InPoolAsync(context.Connect, node, top.Volume);
+        await Task.WhenAll(describing, asking);
+        var (defined, silent) = await asking;
+        return await describing with { DefinedIn = defined, UncheckedHosts = silent };
     }
+
+    static async Task<DiskSummary> SummaryAsync(IStoragePool pool, VolumeReply top, string disk) =>
+        await FindListedAsync(pool, top.Volume) ?? throw Refusal.Conflict($"disk '{disk}' has just been changed. Try again.");
+
+    static async Task<DiskSummary?> FindListedAsync(IStoragePool pool, string top) =>
+        DiskSummary.Of(await pool.AskAsync(ListVolumesRequest.WithoutSizes)).FirstOrDefault(one => one.Top.Volume == top);
+
+    async Task<DiskInfoReply> DescribeAsync(VolumeReply top, string disk) =>
+        (await DescribeAsync([await SummaryAsync(pool, top, disk)]))[0];
 
     async Task<List<DiskInfoReply>> DescribeAsync(IReadOnlyList<DiskSummary> disks)
     {

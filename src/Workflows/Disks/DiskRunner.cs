@@ -18,6 +18,7 @@ sealed class DiskRunner(WorkflowContext context, IStoragePool pool)
         EvacuateHostRequest => "host-evacuate",
         ReturnGuestsRequest => "host-return",
         CloneGuestRequest => "guest-clone",
+        RenameGuestRequest => "guest-rename",
         DeleteGuestRequest => "guest-delete",
         SnapshotGuestRequest => "guest-snapshot",
         DeleteGuestSnapshotRequest => "guest-merge",

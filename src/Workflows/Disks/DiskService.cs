@@ -30,7 +30,7 @@ sealed class DiskService(INodeService node, string self, Func<DomainSet> readDom
         ForAsync(caller, (context, own) => new DiskCatalog(context, own).GetAsync(disk));
 
     public async Task<IReadOnlyList<DefinedGuestReply>> DefinitionsAsync(string disk) =>
-        await DependentGuests.OnHostAsync(node, await DiskCatalog.SummaryAsync(node, disk));
+        await DependentGuests.OnHostAsync(node, await DiskCatalog.OwnSummaryAsync(node, disk));
 
     public async Task RefuseSavedAsync(string disk)
     {

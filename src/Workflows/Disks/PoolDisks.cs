@@ -38,9 +38,21 @@ sealed class PoolDisks
     /// <summary>Whether every domain has answered.</summary>
     public bool IsComplete => Array.TrueForAll(domains, domain => domain.Failure is null);
 
-    public static async Task<PoolDisks> ReadAsync(WorkflowContext context, TimeSpan? timeout = null) => new(await DomainQuery.AskAsync(
-        context.Domains.All, (domain, stop) => context.ReadAsync(domain.Url, ListVolumesRequest.WithoutSizes, stop),
-        timeout ?? DomainQuery.ScanTimeout, DomainQuery.ProbeOf(context.Connect)));
+    /// <param name="timeout">For the other domains than that of the node which runs the operation.</param>
+    public static async Task<PoolDisks> ReadAsync(WorkflowContext context, TimeSpan? timeout = null)
+    {
+        return new(await Task.WhenAll(context.Domains.All.Select(AskAsync)));
+
+        async Task<Answer<DomainNode, IReadOnlyList<VolumeReply>>> AskAsync(DomainNode domain)
+        {
+            var limit = domain.Url == context.Own?.Url ? DomainQuery.OwnTimeout : timeout ?? DomainQuery.ScanTimeout;
+            var answers = await DomainQuery.AskAsync([domain], ListAsync, limit, DomainQuery.ProbeOf(context.Connect));
+            return answers[0];
+        }
+
+        Task<IReadOnlyList<VolumeReply>> ListAsync(DomainNode domain, CancellationToken stop) =>
+            context.ReadAsync(domain.Url, ListVolumesRequest.WithoutSizes, stop);
+    }
 
     /// <returns>The disks and templates with this id. Only a template may be in several domains.</returns>
     public List<PlacedDisk> WithId(string id) =>

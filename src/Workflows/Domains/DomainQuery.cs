@@ -21,6 +21,9 @@ static class DomainQuery
     /// <summary>For a request that may have to read the record of every guest.</summary>
     public static TimeSpan ScanTimeout => TimeSpan.FromSeconds(Math.Max(10, Timeout.TotalSeconds));
 
+    /// <summary>For a node's own domain, which has just answered the same operation, and so is more likely busy than hung.</summary>
+    public static TimeSpan OwnTimeout => TimeSpan.FromSeconds(Math.Max(60, Timeout.TotalSeconds));
+
     /// <summary>A node waits in turn for its storage, the other hosts and the volumes before it judges the pool's health.</summary>
     public static TimeSpan HealthTimeout => TimeSpan.FromSeconds(Math.Max(25, Timeout.TotalSeconds));
 

@@ -2,79 +2,44 @@ using OvirtSpm.DataPath.Disks;
 using OvirtSpm.VolumeOps;
 using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
+using OvirtSpm.Workflows.Seeds;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
-/// <summary>Copies a stopped guest's disks, each in its own domain and on its own template, and registers the copy.</summary>
+/// <summary>Copies a guest's disks, each in its own domain and on its own template, and registers the copy.</summary>
 /// <remarks>A repetition copies all disks again, because the original may have run in between.</remarks>
-sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuestRequest request)
+sealed class GuestClone(WorkflowContext context, WholeGuest original, string name, bool isOfSnapshot)
 {
-    readonly string name = request.Name.Trim();
+    DomainXml? prepared;
+
+    public string Name => name;
 
     string Key => GuestSource.KeyOf($"{original.Reply.Uuid} {name}");
 
     StagedDisks Staging => field ??= new(context, "clone", Key);
 
-    public async Task<DefinitionReply> RunAsync()
+    /// <summary>Whether the guest is this clone, and its disks still have their temporary names.</summary>
+    public bool IsUnfinished(DefinitionReply copy, PoolDisks pool) => copy.Disks.SelectMany(pool.WithId).Any(IsStaged);
+
+    /// <summary>Makes the clone's definition, and checks that its name is free.</summary>
+    public async Task PrepareAsync(CloneSource source, CloudSeed? seed)
     {
-        var pool = await PoolDisks.ReadAsync(context);
-        var copy = await original.Own.StepAsync(new DefinitionStep.Find(name));
-        if (copy is null or { State: DefinitionReply.Damaged })
-        {
-            copy = await CreateAsync(pool);
-            pool = await PoolDisks.ReadAsync(context);
-        }
-        else if (!copy.Disks.SelectMany(pool.WithId).Any(IsStaged))
-        {
-            throw Refusal.Conflict($"a guest named '{name}' already exists. Choose another name, or delete that guest.");
-        }
-        if (request.Restart)
-        {
-            copy = await original.Own.Service.GuestControl!.SetAsync(name, new(Restart: true));
-            original.Report(copy);
-        }
-        var taken = pool.All.Select(disk => disk.Top.Alias).ToHashSet();
-        foreach (var disk in copy.Disks.SelectMany(pool.WithId).Where(IsStaged))
-        {
-            await using var node = context.Connect(disk.Domain.Url);
-            var target = disk.Name[..^Staging.AliasOf("", Key).Length];
-            var rename = new VolumeChange.Rename(CopiedDefinition.DiskName(name, target, taken)) { Volume = disk.Top.Volume };
-            await FailoverOf(node).RunAsync(() => node.AskAsync(rename));
-        }
-        await original.TryDefineAsync(copy.Uuid);
-        return copy;
+        prepared = new CopiedDefinition(name, context.NoteOnce).Of(source.Archive.Definition);
+        CopiedDefinition.RenewGeneration(prepared);
+        CloneIdentity.Renew(context, prepared, seed);
+        await using var home = context.Connect(source.Drives[0].Disk.Domain.Url);
+        await RequireVacancyAsync(home, prepared);
     }
 
-    FailoverWait FailoverOf(NodeClient node) => new([node], context.Progress, context.Stop) { WaitsInAnyPool = true };
-
-    bool IsStaged(PlacedDisk disk) => disk.Name.EndsWith(Staging.AliasOf("", Key), StringComparison.Ordinal);
-
-    async Task<DefinitionReply> CreateAsync(PoolDisks pool)
+    /// <param name="share">This clone's part of the task's progress.</param>
+    public async Task<DefinitionReply> CreateAsync(CloneSource source, PoolDisks pool, (double Start, double Width) share)
     {
-        original.RequireStopped("cloned");
-        original.RequireDataInPool("cloned");
-        RequireWhole(original.Reply);
-        var archive = await original.ReadArchiveAsync();
-        var definition = new CopiedDefinition(name, context.NoteOnce).Of(archive.Definition);
-        CopiedDefinition.RenewGeneration(definition);
-        var drives = PortableXml.WritableDisks(definition).Select(drive => (Drive: drive, Disk: DiskOf(drive, pool))).ToList();
-        if (drives is [])
-        {
-            throw Refusal.Conflict($"guest '{original.Name}' has no writable disk in the pool.");
-        }
-        if (original.Reply is { State: DefinitionReply.Saved, Host: var host })
-        {
-            throw Refusal.Conflict($"guest '{original.Name}' was not cloned, because it is saved on '{host}', so its disks lack what is in "
-                + "its memory. Start it there, and shut it down.");
-        }
-        await using var home = context.Connect(drives[0].Disk.Domain.Url);
-        await RequireVacancyAsync(home, definition);
-        var domains = drives.Select(one => one.Disk.Domain.Url).Distinct().ToList();
+        var domains = source.Drives.Select(one => one.Disk.Domain.Url).Distinct().ToList();
         await DeleteLeftoversAsync(context, domains);
         try
         {
-            await CopyAsync(drives, pool);
-            if ((await original.RereadAsync()).Record.Run != original.Record.Run)
+            await CopyAsync(source, pool, share);
+            if ((await original.RereadAsync()).Record.Run != original.Record.Run && !isOfSnapshot)
             {
                 throw Refusal.Conflict($"guest '{original.Name}' was not cloned, because it was started or changed meanwhile.");
             }
@@ -85,22 +50,31 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
             throw;
         }
         // Two machines must not share the secrets of a TPM.
-        var cloned = new GuestArchive(definition, archive.Firmware.Part(FirmwareState.Nvram)) { Settings = archive.Settings?.ForCopy() };
+        var archive = source.Archive;
+        var cloned = new GuestArchive(prepared!, archive.Firmware.Part(FirmwareState.Nvram)) { Settings = archive.Settings?.ForCopy() };
+        await using var home = context.Connect(domains[0]);
         var copy = (await FailoverOf(home).RunAsync(() => home.StepAsync(new DefinitionStep.Restore(name, cloned.Format())))).Guest!;
-        original.Report(copy);
+        original.Report(copy, cloned.Definition);
         return copy;
     }
 
-    static void RequireWhole(DefinitionReply guest)
+    /// <summary>Gives the clone's disks their names, and defines it in libvirt.</summary>
+    public async Task FinishAsync(DefinitionReply copy, PoolDisks pool)
     {
-        if (guest.State is DefinitionReply.Moving or DefinitionReply.Damaged)
+        var taken = pool.All.Select(disk => disk.Top.Alias).ToHashSet();
+        foreach (var disk in copy.Disks.SelectMany(pool.WithId).Where(IsStaged))
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' was not cloned, because another operation on it is incomplete. "
-                + $"'spm guest info {Shell.Name(guest.Name)}' shows its state.");
+            await using var node = context.Connect(disk.Domain.Url);
+            var target = disk.Name[..^Staging.AliasOf("", Key).Length];
+            var rename = new VolumeChange.Rename(CopiedDefinition.DiskName(name, target, taken)) { Volume = disk.Top.Volume };
+            await FailoverOf(node).RunAsync(() => node.AskAsync(rename));
         }
+        await original.TryDefineAsync(copy.Uuid);
     }
 
-    static PlacedDisk DiskOf(DomainDisk drive, PoolDisks pool) => pool.Get($"{ImageReference.Of(drive)!.Id}");
+    FailoverWait FailoverOf(NodeClient node) => new([node], context.Progress, context.Stop) { WaitsInAnyPool = true };
+
+    bool IsStaged(PlacedDisk disk) => disk.Name.EndsWith(Staging.AliasOf("", Key), StringComparison.Ordinal);
 
     /// <summary>The refusal of a restore advises options that a clone does not have.</summary>
     async Task RequireVacancyAsync(NodeClient node, DomainXml definition)
@@ -111,8 +85,8 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         }
         catch (Refusal taken) when (taken.Reason == UniqueNames.InUse)
         {
-            throw Refusal.Conflict($"libvirt on this host already has a guest named '{name}'. Choose another name, or remove that guest "
-                + $"with {Advice.Undefine(name)}.");
+            throw Refusal.Conflict($"libvirt on '{original.Own.Host}' already has a guest named '{name}'. Choose another name, or remove "
+                + $"that guest there with {Advice.Undefine(name)}.");
         }
     }
 
@@ -127,24 +101,25 @@ sealed class GuestClone(WorkflowContext context, WholeGuest original, CloneGuest
         }
     }
 
-    async Task CopyAsync(List<(DomainDisk Drive, PlacedDisk Disk)> drives, PoolDisks pool)
+    async Task CopyAsync(CloneSource source, PoolDisks pool, (double Start, double Width) share)
     {
         var taken = pool.All.Select(disk => disk.Top.Alias).ToHashSet();
-        for (var done = 0; done < drives.Count; done++)
+        var width = share.Width / source.Drives.Count;
+        foreach (var (done, (target, disk, volume)) in source.Drives.Index())
         {
-            var (drive, disk) = drives[done];
             var template = disk.Summary.Snapshots.Prepend(disk.Top).Last().Parent;
             var wanted = new CreateVolumeRequest(
-                Staging.NewUuid(), null, 0, disk.Top.Format, Staging.AliasOf(drive.Target, Key), Request: context.NewId(),
-                Parent: template, Source: disk.Top.Volume, Unique: true, Flat: disk.Top.Flat == true);
-            context.Progress.Step = ((double)done / drives.Count, 1.0 / drives.Count);
+                Staging.NewUuid(), null, 0, volume.Format, Staging.AliasOf(target, Key), Request: context.NewId(),
+                Parent: template, Source: volume.Volume, Unique: true, Flat: volume.Flat == true);
+            context.Progress.Step = (share.Start + done * width, width);
             await using var node = context.Connect(disk.Domain.Url);
             var copy = await FailoverOf(node).RunAsync(wanted.Request, id =>
             {
                 context.OnStep(id!);
                 return node.AskAsync(wanted with { Request = id }, context.Progress, context.Stop);
             });
-            RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, CopiedDefinition.DiskName(name, drive.Target, taken));
+            var drive = prepared!.Disks.First(one => one.Target == target);
+            RegisteredSource.Redirect(drive.Element.Element("source")!, copy.Image, CopiedDefinition.DiskName(name, target, taken));
         }
     }
 }

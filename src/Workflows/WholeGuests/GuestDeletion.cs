@@ -10,7 +10,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
     public async Task RunAsync()
     {
         guest.RequireStopped("deleted");
-        await CheckHostsAsync();
+        await new GuestHosts(context, guest).CheckAsync(new RecordStep.CheckUndefine(), "deleted");
         if (guest.Reply.State == DefinitionReply.Damaged)
         {
             context.Warn($"the record of guest '{guest.Name}' is damaged, so its disks are unknown, and stay in the pool");
@@ -19,7 +19,7 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
         {
             await guest.ChangeDisksAsync(command, await ChooseDisksAsync(), new DeleteDiskRequest());
         }
-        await UndefineEverywhereAsync();
+        await new GuestHosts(context, guest).UndefineAsync();
         await guest.StepAsync(new RecordStep.Delete());
     }
 
@@ -115,53 +115,5 @@ sealed class GuestDeletion(WorkflowContext context, WholeGuest guest, DeleteGues
             yield return layer;
             layer = disk.Neighbors.FirstOrDefault(volume => volume.Volume == layer.Parent && IsOwn(volume));
         }
-    }
-
-    /// <summary>A host that does not answer is no obstacle, because a guest must not wait for a dead one.</summary>
-    async Task CheckHostsAsync()
-    {
-        if ((await AskHostsAsync(new RecordStep.CheckUndefine())).Refusals is [var first, ..])
-        {
-            throw Refusal.Conflict($"guest '{guest.Name}' was not deleted: {first}");
-        }
-    }
-
-    async Task UndefineEverywhereAsync()
-    {
-        var (silent, refusals) = await AskHostsAsync(new RecordStep.Undefine());
-        var undefine = Advice.Undefine($"{guest.Reply.Uuid}");
-        if (refusals is [var first, ..])
-        {
-            throw Refusal.Conflict($"{first.TrimEnd('.')}. If libvirt has refused, run {undefine} there. Then repeat the command.");
-        }
-        if (silent is not [])
-        {
-            context.Warn($"no answer came from {string.Join(", ", silent.Select(host => $"'{host}'"))}. If libvirt has the guest there, "
-                + $"remove it with {undefine}");
-        }
-    }
-
-    async Task<(List<string> Silent, List<string> Refusals)> AskHostsAsync(RecordStep step)
-    {
-        var hosts = (await guest.Own.Service.HostsAsync()).Where(host => host.Url is [_, ..])
-            .ToLookup(host => host.MayAnswer(), host => host.Name);
-        var (silent, refusals) = (hosts[false].Except(hosts[true]).ToList(), new List<string>());
-        foreach (var (host, reply, failed) in await guest.StepOnAsync(hosts[true], step))
-        {
-            if (reply is not null)
-            {
-                guest.Report(reply.Record.Guest);
-            }
-            else if (failed!.Code == RefusalCode.Conflict)
-            {
-                refusals.Add($"on '{host}', {failed.Message}");
-            }
-            // A host that lacks the guest's domain has never had the guest.
-            else if (failed.Reason != GuestRequest.NotRegistered)
-            {
-                silent.Add(host);
-            }
-        }
-        return (silent, refusals);
     }
 }

@@ -16,26 +16,41 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
     /// <summary>A domain or host that does not answer only leaves gaps.</summary>
     public async Task<GuestInfoReply> InfoAsync()
     {
-        var (unfit, judged) = (FindUnfitAsync(), JudgeAsync());
+        var (unfit, judged, running) = (FindUnfitAsync(), JudgeAsync(), FindRunAsync());
         var pool = await PoolDisks.ReadAsync(context, DomainQuery.Timeout);
-        var list = await GuestSnapshotList.ReadAsync(context, guest, id => pool.WithId(id).FirstOrDefault());
+        var list = GuestSnapshotList.ReadAsync(context, guest, id => pool.WithId(id).FirstOrDefault());
         var drives = await Task.WhenAll(guest.Record.Drives.Select(drive => DescribeAsync(drive, pool, list)));
-        var snapshots = list.All(pool).ConvertAll(snapshot => snapshot.Describe());
+        var snapshots = (await list).All(pool).ConvertAll(snapshot => snapshot.Describe());
         var verdict = await judged
             ?? new VerdictReply(GuestStates.Unknown, Severity.Unknown, "the domain that has its record does not answer");
-        return new(guest.Reply with { State = verdict.State, Reason = verdict.Reason, Verdict = verdict }, drives, snapshots, await unfit);
+        var (run, console) = await running;
+        return new(guest.Reply with { State = verdict.State, Reason = verdict.Reason, Verdict = verdict }, drives, snapshots, await unfit)
+        {
+            Run = run, Console = console,
+        };
+    }
+
+    async Task<(GuestRunReply? Run, string? Console)> FindRunAsync()
+    {
+        if (!guest.IsRunning)
+        {
+            return default;
+        }
+        var hosts = (await guest.Own.Service.HostsAsync()).Where(host => host.Name == guest.Reply.Host && host.MayAnswer()).ToList();
+        var run = (await GuestRunQuery.AskAsync(context, hosts, guest.Name)).Find(one => one.Uuid == guest.Reply.Uuid);
+        return run is null ? default : (run, GuestRunQuery.ConsoleOf(context, run, hosts[0]));
     }
 
     async Task<VerdictReply?> JudgeAsync()
     {
         await using var own = context.ConnectAsNode(guest.Own.Url);
         var others = DomainQuery.AskAsync(context.ConnectAsNode, context.Domains.All.Where(domain => domain.Url != guest.Own.Url),
-            node => node.DefinitionsAsync(all: true), DomainQuery.HealthTimeout);
-        List<DefinitionReply> rows = [.. await own.DefinitionsAsync(all: true), .. (await others).SelectMany(one => one.Value ?? [])];
+            node => node.VerdictsAsync(guest.Name), DomainQuery.HealthTimeout);
+        List<DefinitionReply> rows = [.. await own.VerdictsAsync(guest.Name), .. (await others).SelectMany(one => one.Value ?? [])];
         return rows.Find(row => row.Uuid == guest.Reply.Uuid) is { } found ? Health.GuestVerdict.AcrossDomains(found, rows).Verdict : null;
     }
 
-    async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, GuestSnapshotList list)
+    async Task<GuestDriveReply> DescribeAsync(GuestDriveReply drive, PoolDisks pool, Task<GuestSnapshotList> list)
     {
         if (pool.WithId(drive.Disk) is not [var disk, ..])
         {
@@ -45,7 +60,7 @@ sealed class GuestDescription(WorkflowContext context, WholeGuest guest)
         // The list of all volumes has no present sizes.
         await using var node = context.Connect(disk.Domain.Url);
         var top = await node.AskAsync(new GetVolumeRequest(disk.Top.Volume));
-        var below = list.Chains.GetValueOrDefault(disk)?.Snapshots.Sum(snapshot => snapshot.AllocatedBytes) ?? 0;
+        var below = (await list).Chains.GetValueOrDefault(disk)?.Snapshots.Sum(snapshot => snapshot.AllocatedBytes) ?? 0;
         return drive with
         {
             Name = disk.Name, Domain = disk.Domain.Name, SizeBytes = top.VirtualSizeBytes, UsedBytes = top.AllocatedBytes + below,

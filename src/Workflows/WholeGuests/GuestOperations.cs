@@ -40,7 +40,10 @@ sealed class GuestOperations : IGuestOperations
         switch (request)
         {
             case CloneGuestRequest clone:
-                PortabilityCheck.RequireName(clone.Name?.Trim() ?? "");
+                GuestClones.Check(clone);
+                break;
+            case RenameGuestRequest rename:
+                PortabilityCheck.RequireName(rename.Name?.Trim() ?? "");
                 break;
             case SnapshotGuestRequest snapshot:
                 SnapshotList.Checked(snapshot.Name, "snapshot");
@@ -115,7 +118,9 @@ sealed class GuestOperations : IGuestOperations
     {
         var command = request switch
         {
-            CloneGuestRequest clone => $"guest clone {guest.Word} {Shell.Name(clone.Name.Trim())}",
+            CloneGuestRequest clone => $"guest clone {guest.Word} {string.Join(' ', clone.AllNames().Select(Shell.Word))}",
+            // The guest gets its new name before the last step, so only its UUID is valid throughout.
+            RenameGuestRequest rename => $"guest rename {guest.Reply.Uuid} {Shell.Name(rename.Name.Trim())}",
             DeleteGuestRequest deletion => $"guest delete {guest.Word}{(deletion.Disks ? " --disks" : "")}",
             SnapshotGuestRequest snapshot => $"snapshot create --guest {guest.Word} --name {Shell.Word(snapshot.Name.Trim())}",
             DeleteGuestSnapshotRequest merge => $"snapshot delete --guest {guest.Word} {Shell.Name(merge.Snapshot.Trim())}",
@@ -124,19 +129,25 @@ sealed class GuestOperations : IGuestOperations
             MigrateGuestRequest => $"guest migrate {guest.Word}",
             _ => $"guest restore DIRECTORY {guest.Word} --in-place",
         };
+        var copy = (request as CloneGuestRequest)?.AllNames() is [var only] ? only : null;
         return new(DiskRunner.SequenceOf(request)!, (request as HoldGuestRequest)?.Attempt ?? Guid.NewGuid(), $"spm {command}",
-            guest.Own.Host, guest.Own.Service.Status().Domain, task, (request as CloneGuestRequest)?.Name.Trim());
+            guest.Own.Host, guest.Own.Service.Status().Domain, task, copy);
     }
 
     static async Task<VolumeReply?> CarryOutAsync(WorkflowContext context, WholeGuest guest, GuestRequest request, string command)
     {
         // H34: a disk that virsh has just attached or detached belongs to the guest's newest definition.
         guest = request is HoldGuestRequest ? guest : await guest.SaveEditsAsync();
-        var (result, top) = (guest.Reply, (VolumeReply?)null);
+        var (result, top, isChanged) = (guest.Reply, (VolumeReply?)null, true);
         switch (request)
         {
             case CloneGuestRequest clone:
-                result = await new GuestClone(context, guest, clone).RunAsync();
+                var clones = await new GuestClones(context, guest, clone).RunAsync();
+                (result, isChanged) = (clones[0].Guest, clones.Exists(one => one.Changed));
+                break;
+            case RenameGuestRequest rename:
+                result = await new GuestRename(context, guest, rename.Name.Trim(), command).RunAsync();
+                isChanged = result.Revision != guest.Reply.Revision;
                 break;
             case DeleteGuestRequest deletion:
                 await new GuestDeletion(context, guest, deletion, command).RunAsync();
@@ -158,7 +169,7 @@ sealed class GuestOperations : IGuestOperations
                 await AwaitRestoreAsync(context, guest, request.Abandoned);
                 break;
         }
-        context.Progress.Change(details => details with { Changed = true, Guest = result with { Warnings = null, Kept = null } });
+        context.Progress.Change(details => details with { Changed = isChanged, Guest = result with { Warnings = null, Kept = null } });
         return top;
     }
 

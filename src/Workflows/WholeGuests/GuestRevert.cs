@@ -1,7 +1,5 @@
-using OvirtSpm.DataPath.Disks;
 using OvirtSpm.Workflows.Backups;
 using OvirtSpm.Workflows.Disks;
-using OvirtSpm.Workflows.Domains;
 
 namespace OvirtSpm.Workflows.WholeGuests;
 
@@ -29,12 +27,12 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
         {
             Check(disk, list.Chains[disk], users);
         }
-        var archive = await PrepareAsync(await guest.ReadArchiveAsync(name), snapshot);
+        var archive = await new SnapshotArchive(context, guest).ReadAsync(snapshot, "the guest is reverted");
         await guest.ChangeDisksAsync(command, snapshot.Disks, new RevertDiskRequest(name, request.DropInternalSnapshots));
         await DropLostEntriesAsync(list, snapshot);
         var end = new DefinitionStep.EndRollback($"{guest.Reply.Uuid}", archive.Format()) { Attempt = guest.Attempt };
         var after = (await guest.Own.StepAsync(end))!;
-        guest.Report(after);
+        guest.Report(after, archive.Definition);
         if (!snapshot.HasEntry)
         {
             context.Warn($"snapshot '{name}' has only disks, so the guest keeps its definition, UEFI variables and TPM");
@@ -76,35 +74,6 @@ sealed class GuestRevert(WorkflowContext context, WholeGuest guest, RevertGuestR
 
     bool IsOwn(string snapshot, PlacedDisk disk) =>
         guest.Record.Snapshots.Any(entry => entry.Name == snapshot && entry.Disks?.ContainsKey(disk.Id) == true);
-
-    /// <summary>The guest keeps its present name, and loses the drives with which it could not start.</summary>
-    async Task<GuestArchive> PrepareAsync(GuestArchive archive, FoundSnapshot snapshot)
-    {
-        var definition = DomainXml.Parse($"{archive.Definition.Root}");
-        definition.Root.SetElementValue("name", guest.Name);
-        CopiedDefinition.RenewGeneration(definition);
-        foreach (var drive in definition.Disks.ToList())
-        {
-            if (ImageReference.Of(drive) is not { } disk || snapshot.Disks.Any(one => one.Id == $"{disk.Id}")
-                || drive.ReadOnly && await ExistsAsync(drive))
-            {
-                continue;
-            }
-            var isGone = drive.ReadOnly || snapshot.HasEntry;
-            var cause = isGone ? "is not in the pool any more" : "is not part of the snapshot";
-            context.Warn($"{drive.Target} ({disk.Alias ?? $"{disk.Id}"}) {cause}, so the guest is reverted without it");
-            (drive.IsCdrom ? drive.Element.Element("source")! : drive.Element).Remove();
-        }
-        return archive with { Definition = definition };
-    }
-
-    /// <summary>A domain that does not answer may still have the disk.</summary>
-    async Task<bool> ExistsAsync(DomainDisk drive)
-    {
-        var query = RegisteredSource.QueryFor($"{drive.Element}");
-        var answers = await DomainQuery.AskAsync(context.Connect, context.Domains.All, node => node.OwnSourcesAsync(query));
-        return answers.Any(answer => answer.Value is [_, ..] || DomainQuery.IsSilent(answer.Failure));
-    }
 
     /// <summary>The reverts have deleted the newer snapshots. A disk that was added since keeps its own.</summary>
     async Task DropLostEntriesAsync(GuestSnapshotList before, FoundSnapshot snapshot)

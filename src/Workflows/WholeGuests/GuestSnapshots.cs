@@ -67,7 +67,8 @@ sealed class GuestSnapshots(WorkflowContext context, WholeGuest guest)
     {
         if (guest.Reply.Unfinished is { } command)
         {
-            throw Refusal.Conflict($"guest '{guest.Name}' is being reverted or deleted. If that was interrupted, repeat '{command}'.");
+            throw Refusal.Conflict($"guest '{guest.Name}' is being reverted, renamed or deleted. If that was interrupted, "
+                + $"repeat '{command}'.");
         }
         var list = await GuestSnapshotList.ReadAsync(context, guest, (await PoolDisks.ReadAsync(context)).Find);
         var (name, _, _, disks, hasEntry) = list.Get(request.Snapshot.Trim());

@@ -28,6 +28,9 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
     /// <summary>The hosts on which <see cref="SaveEditsAsync"/> has left edits, or has failed.</summary>
     public IReadOnlyList<string> UnsavedOn { get; private init; } = [];
 
+    /// <summary>Those of them that have answered, and so are known to have edits.</summary>
+    public IReadOnlyList<string> EditedOn { get; private init; } = [];
+
     public static async Task<WholeGuest> ReadAsync(WorkflowContext context, string guest) =>
         new(context, (await context.Own!.Definitions.StepAsync(guest, new RecordStep.Read())).Record);
 
@@ -113,12 +116,13 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
         var hosts = (await Own.Service.HostsAsync()).Where(host => host.MayAnswer()).Select(host => host.Name);
         var answers = await StepOnAsync([.. hosts.Intersect(editors)], new RecordStep.SaveEdits());
         var unsaved = answers.Where(answer => answer.Value is null or { Record.HasEdits: true }).Select(answer => answer.Domain);
-        return new(context, (await RereadAsync()).Record, attempt) { UnsavedOn = [.. unsaved] };
+        var edited = answers.Where(answer => answer.Value is { Record.HasEdits: true }).Select(answer => answer.Domain);
+        return new(context, (await RereadAsync()).Record, attempt) { UnsavedOn = [.. unsaved], EditedOn = [.. edited] };
     }
 
-    /// <summary>Blocks the guest's starts, and changes its disks. If the first is refused, the guest stays as it was.</summary>
+    /// <summary>Blocks the guest's starts.</summary>
     /// <param name="command">The command that completes the operation.</param>
-    public async Task ChangeDisksAsync(string command, IReadOnlyList<PlacedDisk> disks, DiskRequest change)
+    public async Task BlockAsync(string command)
     {
         var now = await RereadAsync();
         if ((now.Record.Run, now.Reply.Revision) != (record.Run, Reply.Revision))
@@ -126,6 +130,13 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
             throw Refusal.Conflict($"guest '{Name}' was started or changed meanwhile, so nothing was done. Repeat the command.");
         }
         Report((await StepAsync(new RecordStep.Block(command))).Record.Guest);
+    }
+
+    /// <summary>Blocks the guest's starts, and changes its disks. If the first is refused, the guest stays as it was.</summary>
+    /// <inheritdoc cref="BlockAsync" path="/param"/>
+    public async Task ChangeDisksAsync(string command, IReadOnlyList<PlacedDisk> disks, DiskRequest change)
+    {
+        await BlockAsync(command);
         var isUntouched = Reply.State != DefinitionReply.Moving;
         try
         {
@@ -161,6 +172,10 @@ sealed class WholeGuest(WorkflowContext context, GuestRecordReply record, Guid? 
             context.NoteOnce($"the former definition and firmware state are kept in {path}");
         }
     }
+
+    /// <summary>The same for a definition that comes from the pool itself, and so gives the guest no new access to its host.</summary>
+    public void Report(DefinitionReply reply, DataPath.Disks.DomainXml own) =>
+        Report(reply with { Warnings = [.. (reply.Warnings ?? []).Except(HostReferences.Of(own))] });
 
     /// <summary>The operation has succeeded even if this fails.</summary>
     public async Task TryDefineAsync(Guid guest)

@@ -14,6 +14,9 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
     public async Task<IReadOnlyList<GuestSnapshotReply>> SnapshotsAsync(Caller caller, string guest) =>
         await (await DescriptionAsync(caller, guest)).SnapshotsAsync();
 
+    public async Task<IReadOnlyList<GuestRunReply>> RunsAsync(Caller caller) =>
+        await GuestRunQuery.AskAsync(ContextOf(caller), await node.HostsAsync(), guest: null);
+
     public async Task<DefinitionReply> StartAnywhereAsync(Caller caller, string guest, StartGuestRequest request)
     {
         var context = ContextOf(caller);
@@ -52,6 +55,14 @@ sealed class WholeGuestService(INodeService node, string self, Func<DomainSet> r
                 ? (await there.StepAsync(new DefinitionStep.Define(guest))).Guest!.Warnings : null))[0];
         return failure is null ? [.. (warnings ?? []).Select(warning => $"on '{host}', {warning}")]
             : [$"libvirt on '{host}' may keep the former definition until the guest's next start: {failure.Message}"];
+    }
+
+    public async Task<IReadOnlyList<string>> CheckMemoryAsync(Caller caller, DefinitionReply guest)
+    {
+        var loads = (await new HostLoads(ContextOf(caller), self).ReadAsync()).Select(host => host.Load).OfType<HostLoadReply>();
+        var most = loads.Select(load => load.UsedBytes + Math.Max(load.FreeBytes, load.FreeHugeBytes)).DefaultIfEmpty().Max();
+        return most > 0 && guest.MemoryBytes > most
+            ? [$"no host has more than {SizeText.Format(most)} of memory for guests, so the pool cannot start or restart this one"] : [];
     }
 
     public async Task PrepareUnregisterAsync(Caller caller, string guest, bool force)

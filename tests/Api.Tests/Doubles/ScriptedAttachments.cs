@@ -26,6 +26,8 @@ sealed class ScriptedAttachments : IAttachments, ILibvirtGuests, IGuestDefinitio
 
     public Task<HostLoadReply> LoadAsync(string? guest) => Task.FromResult(new HostLoadReply(0, 0, 1 << 30, 0, HasLibvirt: true));
 
+    public Task<IReadOnlyList<GuestRunReply>> RunsAsync(string? guest) => Task.FromResult<IReadOnlyList<GuestRunReply>>([]);
+
     public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) => Task.FromResult(new PowerOffReply(Runs: false));
 
     public Task<DefinitionReply> RereadAsync(string guest) => Task.FromResult(registered);

@@ -36,6 +36,8 @@ sealed class ScriptedGuestTasks : IGuestTasks
 
     public TaskReply Finish(string task) => backup;
 
+    public BackupSocket SocketOf(string task) => throw Refusal.Conflict("the backup cannot be read now.");
+
     public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => Task.FromResult(new ActivateVolumeReply(reference, "/s", false, 1, 2, "driver=nbd", []));
 
     public Task<PeerReply> AnswerAsync(PeerStep step) => Task.FromResult(new PeerReply(State: "active"));

@@ -65,7 +65,7 @@ public sealed class ProblemListTests
         var cleared = await pool.JudgeAsync(on: 3);
         Assert.Equal(Severity.Ok, cleared.Verdict);
         Assert.DoesNotContain(cleared.Problems, one => one.Code == code);
-        Assert.Contains($"| `{code}` |", await File.ReadAllTextAsync(Clone.At("docs/reference/troubleshooting.md")));
+        Assert.Matches($@"\n\| \[?`{code}`", await File.ReadAllTextAsync(Clone.At("docs/reference/troubleshooting.md")));
     }
 
     [Theory]

@@ -63,6 +63,39 @@ public sealed class SlotCacheTests
     }
 
     [Fact]
+    public async Task The_volumes_are_joined_again_only_if_the_slot_that_was_announced_last_has_changed()
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        var disk = await CreateAsync(term, "db");
+        var host = await PoolDomain.OpenAsync(term.Lun.OpenAgain());
+        await RenameAsync(term, disk, "mail");
+
+        var first = await LunReader.ViewAsync(host);
+        Assert.Same(first, await LunReader.ViewAsync(host));
+
+        // The announced write may land at any time.
+        await WriteUnannouncedAsync(term.Domain, disk, "late");
+        Assert.Equal("late", (await LunReader.ViewAsync(host)).Find(disk.Uuid)!.Alias);
+    }
+
+    [Fact]
+    public async Task The_names_of_the_hosts_are_read_only_for_a_volume_that_is_in_use()
+    {
+        var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());
+        await CreateAsync(term, "db");
+        await CreateAsync(term, "idle");
+        var host = await TestHost.JoinAsync(term.Lun.OpenAgain(), 2);
+        await host.Volumes().ActivateAsync("db", readOnly: false, exclusive: false);
+        var view = await LunReader.ViewAsync(host.Domain);
+        var reads = 0;
+        ((MemoryLun)host.Domain.Lun).BeforeRead = _ => Interlocked.Increment(ref reads);
+
+        Assert.Null((await LunReader.DescribeAsync(view, "idle")).ActiveHosts);
+        Assert.Equal(1, reads);
+        Assert.NotNull(Assert.Single((await LunReader.DescribeAsync(view, "db")).ActiveHosts!).Name);
+    }
+
+    [Fact]
     public async Task A_disk_whose_slots_lie_apart_is_read_without_the_slots_between()
     {
         var term = await TestDomain.LeadAsync(await TestDomain.LunAsync());

@@ -83,10 +83,9 @@ public sealed class MachineTests : IDisposable
     public void Settings_are_written_once_and_read_back()
     {
         var path = Path.Combine(root, "etc", "spm", "node.json");
-        HostSettings.RefuseSecond(path);
         new HostSettings("wwid:3600", null, "192.0.2.1:7400", "none").Write(path);
         Assert.Equal("{\n  \"lun\": \"wwid:3600\",\n  \"listen\": \"192.0.2.1:7400\",\n  \"watchdog\": \"none\",\n  \"activation\": \"auto\"\n}\n", File.ReadAllText(path));
-        Assert.Contains("already set up", Assert.Throws<Refusal>(() => HostSettings.RefuseSecond(path)).Message, StringComparison.Ordinal);
+        Assert.ThrowsAny<IOException>(() => new HostSettings("wwid:3601", null, "192.0.2.1:7400", "none").Write(path));
     }
 
     void Device(string name, string place, params (string File, string Text)[] files)

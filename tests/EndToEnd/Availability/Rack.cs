@@ -12,10 +12,15 @@ sealed class Rack : IAsyncDisposable
 
     const string Script = "tests/EndToEnd/Availability/rack.sh";
 
+    readonly string program;
     readonly Process power;
     readonly List<FuseLuns> views = [];
 
-    Rack() => (A, B, power) = (new(this, "hosta"), new(this, "hostb"), Start("serve"));
+    Rack(string program)
+    {
+        this.program = program;
+        (A, B, power) = (new(this, "hosta"), new(this, "hostb"), Start("serve"));
+    }
 
     public string Folder { get; } = Directory.CreateDirectory($"/var/tmp/spm-rack-{Guid.NewGuid():N}").FullName;
 
@@ -30,16 +35,17 @@ sealed class Rack : IAsyncDisposable
     /// <param name="systemd">systemd runs the node, libvirtd and libvirt-guests.</param>
     /// <param name="separate">The hosts promise that their networks are separate.</param>
     /// <param name="paths">Each host has its own view of the first LUN, which can fail.</param>
+    /// <param name="program">Creates the domains, and is installed on the hosts at each boot; by default the one under test.</param>
     public static async Task<Rack> StartAsync(
         string? agent, string options = ShortTimeouts, string? next = null, bool restarts = false, string kind = "block",
-        bool systemd = false, bool separate = false, bool paths = false)
+        bool systemd = false, bool separate = false, bool paths = false, string? program = null)
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess, "simulated machines need root, for namespaces of their own");
         foreach (var tool in new[] { "libvirtd", "virsh", "qemu-system-x86_64", "curl", "swtpm_setup", "corosync", "crm", "chattr" })
         {
             Assert.SkipUnless(CliTool.Exists(tool), $"{tool} is not installed; './spm test libvirt' installs it as root on Debian");
         }
-        var rack = new Rack();
+        var rack = new Rack(program ?? CliSpm.Program);
         try
         {
             rack.SetFlag("restarts", restarts);
@@ -142,7 +148,7 @@ sealed class Rack : IAsyncDisposable
     public Process Start(params string[] words) => Process.Start(new ProcessStartInfo(Clone.At(Script), words)
     {
         RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        Environment = { ["RACK"] = Folder, ["SPM"] = CliSpm.Program },
+        Environment = { ["RACK"] = Folder, ["SPM"] = program },
     })!;
 
     async Task BootAsync(string? agent, string[] options, string kind, string? next, bool paths)

@@ -32,12 +32,18 @@ public sealed class WholeGuestTests(ITestOutputHelper output)
         var writer = a.DoAsync(Writer);
 
         var said = await b.DoAsync("spm snapshot create --guest vm --name before");
+        await b.DoAsync("spm backup create --guest vm --to $RACK/remote");
         await a.DoAsync("spm backup create --guest vm --to $RACK/backup; touch /run/stop");
         await writer;
 
         output.WriteLine($"figure: a snapshot across two domains pauses the guest for {Regex.Match(said, @"\d+ ms").Value}");
         await AssertOneInstantAsync(a, "qemu-img convert -O raw $RACK/backup/*/$disk-*.qcow2 /run/out.raw");
-        await guest.ChangeFirmwareAsync(a, "later");
+        await AssertOneInstantAsync(b, "qemu-img convert -O raw $RACK/remote/*/$disk-*.qcow2 /run/out.raw");
+        var later = await guest.ChangeFirmwareAsync(a, "later");
+        Assert.Equal(later, await b.DoAsync("""
+            set -o pipefail; spm backup create vm-disk --to $RACK/named >&2
+            tar -xOf $RACK/named/*/*.tar nvram tpm/tpm2/tpm2-00.permall | md5sum
+            """));
         Assert.Contains("on 'hosta'", await b.DoAsync("spm disk create added 1M --domain main; spm guest attach vm added"));
         await b.RefusedAsync("spm snapshot revert --guest vm before --yes", "spm guest stop vm");
         await b.DoAsync("spm guest stop vm --force; spm snapshot create --guest vm --name after");

@@ -1,3 +1,4 @@
+using OvirtSpm.EndToEnd.Lvm;
 using OvirtSpm.EndToEnd.Qemu;
 
 namespace OvirtSpm.EndToEnd.Cli;

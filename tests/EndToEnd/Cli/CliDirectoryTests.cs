@@ -105,7 +105,7 @@ public sealed class CliDirectoryTests : IDisposable
         var uuid = $"{Guid.NewGuid()}";
         await SpmAsync([.. add, "--uuid", uuid]);
 
-        (await RunAsync(add)).Refused("a template named 'cloud' already exists", "--uuid");
+        (await RunAsync(add)).Refused("a template named 'cloud' already exists", "--if-absent");
 
         await SpmAsync([.. add, "--uuid", uuid]);
         await SpmAsync("disk", "create", "web", "--template", "cloud");

@@ -1,3 +1,5 @@
+using OvirtSpm.EndToEnd.Lvm;
+
 namespace OvirtSpm.EndToEnd.Cli;
 
 /// <summary>A host in a folder, with a disk of its own and a pool's LUN, as stock lvm2 sees it.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OvirtSpm.EndToEnd.Sanlock;
 
 namespace OvirtSpm.EndToEnd.Cli;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
+using OvirtSpm.EndToEnd.Lvm;
 
 namespace OvirtSpm.EndToEnd.Cli;
 

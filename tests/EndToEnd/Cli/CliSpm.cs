@@ -8,6 +8,9 @@ static class CliSpm
     /// <summary>The copy beside these tests, which is compiled ahead.</summary>
     public static string Program { get; } = Path.Combine(AppContext.BaseDirectory, "spm");
 
+    /// <summary>The package's native <c>spm</c>, which starts <see cref="Program"/> where it must; null if the suite has none.</summary>
+    public static string? Native { get; } = Environment.GetEnvironmentVariable("SPM_NATIVE") is [_, ..] path ? path : null;
+
     public static Task<CliResult> RunAsync(params string[] arguments) => RunAsync(Hang.Limit, arguments);
 
     /// <summary>In this process where the command allows it.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OvirtSpm.EndToEnd.Lvm;
 
 namespace OvirtSpm.EndToEnd.Cli;
 

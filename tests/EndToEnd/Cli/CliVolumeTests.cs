@@ -26,12 +26,13 @@ public sealed class CliVolumeTests
         Assert.Empty(made.GetProperty("problems").EnumerateArray());
 
         var listed = Assert.Single((await CliSpm.RunAsync("volume", "list", "--lun", lun.Path, "--json")).Succeeded().Json.EnumerateArray());
-        Assert.Equal(made.ToString(), listed.ToString());
-        Assert.Equal(made.ToString(), (await CliSpm.RunAsync("volume", "info", Alias, "--lun", lun.Path, "--json")).Succeeded().Json.ToString());
+        Assert.Equal(made.ToString(), $"{listed.ToString()[..^1]},\"changed\":true}}");
+        var shown = (await CliSpm.RunAsync("volume", "info", Alias, "--lun", lun.Path, "--json")).Succeeded().Json;
+        Assert.Equal(listed.ToString(), shown.ToString());
 
         // The same request again makes no second one, and does not need the alias to agree.
         var again = (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "8G", "--uuid", Uuid, "--json")).Succeeded().Json;
-        Assert.Equal(made.ToString(), again.ToString());
+        Assert.Equal($"{listed.ToString()[..^1]},\"changed\":false}}", again.ToString());
         (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "9G", "--uuid", Uuid))
             .Refused("already exists", "a different size");
         (await CliSpm.RunAsync("volume", "create", "--lun", lun.Path, "--size", "8G", "--format", "raw", "--uuid", Uuid))

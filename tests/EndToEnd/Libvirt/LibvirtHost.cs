@@ -17,6 +17,9 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
 
     public string Address => address;
 
+    /// <summary>How long a script may run before it counts as hung.</summary>
+    public TimeSpan Patience { get; set; } = 3 * Hang.Limit;
+
     /// <summary>What the guest has written to its serial port on this host.</summary>
     public string Serial => File.Exists(SerialFile) ? Guest.BootSectorGuest.Said(SerialFile) : "";
 
@@ -88,8 +91,19 @@ sealed class LibvirtHost(SimulatedMachine machine, string address, string folder
     public Task KillAsync(string program, string signal = "KILL") => DoAsync(
         $"pid={Pid(program)}; kill -{signal} $pid; while [ -e /proc/$pid ]; do sleep 0.02; done");
 
-    public Task<CliResult> TypeAsync(string line) =>
-        machine.TypeAsync($"{DomainHost.Patient} LIBVIRT_DEFAULT_URI=qemu:///system; unset http_proxy; {line}");
+    public async Task<CliResult> TypeAsync(string line)
+    {
+        var running = machine.TypeAsync($"{DomainHost.Patient} LIBVIRT_DEFAULT_URI=qemu:///system; unset http_proxy; {line}");
+        try
+        {
+            return await running.WaitAsync(Patience);
+        }
+        catch (TimeoutException)
+        {
+            var processes = Hang.Describe($"/proc/{machine.Init}/root/proc");
+            throw new TimeoutException($"{Name}$ {line}\nhas not ended after {Patience}; {processes}");
+        }
+    }
 
     public async Task<string> DoAsync(string line) => (await TypeAsync($"set -e\n{line}")).Succeeded().Output.Trim();
 

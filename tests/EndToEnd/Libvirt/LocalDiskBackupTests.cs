@@ -48,6 +48,8 @@ public sealed class LocalDiskBackupTests
             spm backup create --guest vm --to {folder}/manual; spm backup create --all --auto --to {folder}/nightly
             """);
         await writer;
+        var refusal = await pool.B.DoAsync($"! spm backup create --guest vm --to {folder}/remote 2>&1");
+        Assert.Contains("in no domain of this host: vdb", refusal);
 
         foreach (var directory in new[] { "manual", "nightly" })
         {

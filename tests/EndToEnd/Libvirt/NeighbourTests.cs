@@ -48,9 +48,13 @@ public sealed class NeighbourTests
         Assert.Equal("running", await a.StateAsync());
 
         // libvirtd keeps the setting until its restart, so the node cannot know of it.
-        await a.DoAsync("sed -i /lock_manager/d /etc/libvirt/qemu.conf; spm snapshot delete db u >/dev/null 2>&1 </dev/null &");
+        await a.DoAsync("""
+            sed -i /lock_manager/d /etc/libvirt/qemu.conf
+            (spm snapshot delete db u || true; touch /run/guest/ended) >/dev/null 2>&1 </dev/null &
+            """);
         await WarnsAsync(a, "is paused by task");
         await a.DoAsync("virsh destroy vm");
+        await a.UntilAsync("the merge has ended", "test -e /run/guest/ended");
         await pool.ActiveOnlyOnAsync(null);
         await a.DoAsync(IdleGuest.Verify("db", 1, 2, 3));
     }

@@ -1,3 +1,4 @@
+using OvirtSpm.EndToEnd.Cli;
 using OvirtSpm.EndToEnd.Manual;
 
 namespace OvirtSpm.EndToEnd.Libvirt;
@@ -17,6 +18,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
 
     async Task FollowAsync(string kind)
     {
+        Assert.SkipWhen(CliSpm.Native is null, "no native spm, which is what the tutorial's package has");
         await using var pool = await LibvirtPool.StartBareAsync(kind);
         await Task.WhenAll(new[] { pool.A, pool.B }.Select(async host =>
         {
@@ -74,15 +76,7 @@ public sealed class TutorialTests(ITestOutputHelper output)
                 await host.StartNodeAsync();
                 await host.JoinedAsync();
                 await host.KnowsTheSpmAsync();
-                break;
-            case ["systemctl", "restart", "spm-node"]:
-                var setting = Assert.Single(ManualSection.Blocks("tutorial.md"), block => block.StartsWith('"'));
-                await host.DoAsync($"sed -i 's/^{{/{{{setting},/' /etc/spm/node.json");
-                await host.KillAsync("node", "TERM");
-                await host.StartNodeAsync();
-                await host.JoinedAsync();
                 await pool.A.KnowsTheSpmAsync();
-                await pool.B.KnowsTheSpmAsync();
                 break;
             case ["virt-install", ..]:
                 await TypeAsync(!isLun ? $"{command} {BareMachine}"

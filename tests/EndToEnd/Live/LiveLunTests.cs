@@ -1,6 +1,8 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Lvm;
 using OvirtSpm.EndToEnd.Nodes;
+using OvirtSpm.EndToEnd.Sanlock;
 
 namespace OvirtSpm.EndToEnd.Live;
 

@@ -52,6 +52,7 @@ public sealed class ManualTasksTests
     {
         await using var pool = await LibvirtPool.StartAsync(kind);
         await pool.InstallAsync();
+        await pool.A.DoAsync("spm guest register vm");
         LibvirtHost[] hosts = [pool.A, pool.B];
         var blocks = ManualSection.Blocks("guides/hosts.md", "Shut down and restart the pool");
         Assert.Equal(2, blocks.Count);
@@ -66,10 +67,9 @@ public sealed class ManualTasksTests
             {
                 await (line switch
                 {
-                    "virsh shutdown db" => pool.A.DoAsync("virsh destroy vm"),
-                    "virsh start db" => StartGuestAsync(),
+                    "spm guest stop db" => pool.A.DoAsync("spm guest stop vm --force"),
+                    "spm guest start db" => StartGuestAsync(),
                     "systemctl poweroff" => Task.WhenAll(hosts.Select(host => host.KillAsync("node", "TERM"))),
-                    "spm disk list" => pool.A.UntilAsync("no disk has a host", $"{line} >/run/list && ! grep host[ab] /run/list"),
                     "spm host list" => pool.A.UntilAsync("there is an SPM", $"{line} | grep ' spm *live'"),
                     _ => pool.A.DoAsync(line),
                 });
@@ -79,7 +79,7 @@ public sealed class ManualTasksTests
         async Task StartGuestAsync()
         {
             await pool.VerifyAsync();
-            await pool.A.DoAsync("virsh start vm");
+            await pool.A.DoAsync("spm guest start vm");
         }
     }
 }

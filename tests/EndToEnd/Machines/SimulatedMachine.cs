@@ -151,7 +151,8 @@ sealed class SimulatedMachine : IAsyncDisposable
     static Process Start(string program, params string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment["PATH"] = $"{Path.GetDirectoryName(CliSpm.Program)}:{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin";
+        var commands = Path.GetDirectoryName(CliSpm.Native ?? CliSpm.Program);
+        start.Environment["PATH"] = $"{commands}:{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin";
         start.Environment.Remove("SPM_URL");
         // A proxy that is for the outside world, and is not there: whatever went through it would fail.
         start.Environment["http_proxy"] = "http://127.0.0.1:9";

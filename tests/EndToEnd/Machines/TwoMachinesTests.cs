@@ -120,21 +120,9 @@ public sealed partial class TwoMachinesTests : IAsyncLifetime
             host => Assert.StartsWith("https://", host.GetProperty("url").GetString(), StringComparison.Ordinal));
     }
 
-    /// <summary>The first block of "A pool on your own hosts", with this test's LUN.</summary>
-    string[] ReadmeCommands()
-    {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root.FullName, "ovirt-spm.sln")))
-        {
-            root = root.Parent ?? throw new DirectoryNotFoundException("README.md is not found above the tests");
-        }
-        var page = File.ReadAllText(Path.Combine(root.FullName, "README.md"));
-        var block = CommandBlock().Match(page[page.IndexOf("## A pool on your own hosts", StringComparison.Ordinal)..]).Groups[1].Value;
-        return [.. block.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Replace("/dev/mapper/WWID", lun.Path, StringComparison.Ordinal).Split(" #")[0].TrimEnd())];
-    }
-
-    [GeneratedRegex("```\n(.*?)```", RegexOptions.Singleline)]
-    private static partial Regex CommandBlock();
+    /// <summary>README's commands up to the first disk, with this test's LUN.</summary>
+    string[] ReadmeCommands() =>
+        [.. ManualSection.ReadmeCommands().Take(3).Select(line => line.Replace("/dev/mapper/WWID", lun.Path, StringComparison.Ordinal))];
 
     [GeneratedRegex("^spm ([a-z ]*[a-z])")]
     private static partial Regex Verb();

@@ -7,11 +7,28 @@ namespace OvirtSpm.EndToEnd.Manual;
 public sealed class DiskGuideTests
 {
     [Fact]
+    public async Task The_commands_of_the_README_lead_to_a_guest_that_returns_after_a_crash()
+    {
+        await using var reader = await GuideReader.StartAsync(isLun: false);
+        var host = reader.Pool.A;
+        await reader.DoAsync(host, "truncate -s 4M debian.iso");
+        foreach (var command in ManualSection.ReadmeCommands())
+        {
+            await reader.TypeAsync(command.StartsWith("spm join", StringComparison.Ordinal) ? $"{command} # on host2" : command);
+        }
+
+        await host.DoAsync("kill -9 $(cat /run/libvirt/qemu/db.pid)");
+
+        await host.UntilAsync("the guest has restarted", "spm events --kind guest-restarted | grep \"guest 'db' was restarted\"");
+    }
+
+    [Fact]
     public async Task The_guides_for_backups_and_disks_work_in_their_order()
     {
         await using var reader = await GuideReader.StartAsync(isLun: false);
         await reader.CreatePoolAsync();
         await reader.CreateGuestAsync();
+        await reader.TypeAsync("spm guest register db");
         await reader.FollowAsync("backups");
         Assert.Equal("the lost line", await reader.DoAsync(reader.Pool.A, "cat fstab"));
         var timer = Assert.Single(ManualSection.Blocks("guides/backups.md"), block => block.Contains("[Service]"));
@@ -44,7 +61,7 @@ public sealed class DiskGuideTests
         // Without an operating system, the guest would never release the drive.
         reader.On("spm guest detach", (host, command) => reader.DoAsync(host, $"virsh destroy db; {command}; virsh start db"));
         await reader.FollowAsync("libvirt");
-        Assert.Matches("(?s)db +running.*shop +stopped", await reader.Pool.A.DoAsync("spm guest list --all"));
+        Assert.Matches("(?s)db +running.*web +running", await reader.Pool.A.DoAsync("spm guest list --all"));
     }
 
     [Fact]
@@ -55,10 +72,15 @@ public sealed class DiskGuideTests
         await reader.CreateGuestAsync();
         await reader.TypeAsync("spm guest register db");
         await reader.FollowAsync("guests");
-        Assert.DoesNotContain("db2", await reader.Pool.A.DoAsync("spm disk list; spm guest list --all; virsh list --all"));
+        Assert.DoesNotMatch("db2|shop", await reader.Pool.A.DoAsync("spm disk list; spm guest list --all; virsh list --all"));
         // A conversion needs a guest with an operating system, so this makes files like those that it leaves.
-        reader.On("virt-v2v", (host, _) => reader.DoAsync(host,
-            $"truncate -s 8M mail-sda; {IdleGuest.Install} --name mail --disk mail-sda,bus=virtio --print-xml >mail.xml"));
+        reader.On("virt-v2v", (host, command) =>
+        {
+            // A bridge without a network would get all of the guest's cards.
+            Assert.Matches("^(?!.*--bridge [^']).*--bridge '[^':]+:br0'", command);
+            return reader.DoAsync(host,
+                $"truncate -s 8M mail-sda; {IdleGuest.Install} --name mail --disk mail-sda,bus=virtio --print-xml >mail.xml");
+        });
         await reader.FollowAsync("vmware");
         Assert.Matches("(?s)running.*mail-vda", await reader.Pool.A.DoAsync("spm guest info mail"));
     }

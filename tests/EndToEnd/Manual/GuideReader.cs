@@ -12,7 +12,7 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
     const string NotRun = @"^(apt|\./spm|mount|iscsiadm|multipath|modprobe|nvme|systemctl) ";
 
     /// <summary>These work only with what the simulated hosts and their folder contain.</summary>
-    const string Run = @"^(spm|virsh|virt-install|qemu-system-x86_64|curl|echo 0|e2fsck|debugfs|tar|gpg|mkdir|mv|install|\(umask)\b";
+    const string Run = @"^(spm|virsh|virt-install|qemu-system-x86_64|curl|echo 0|dd|e2fsck|debugfs|tar|gpg|mkdir|mv|install|\(umask)\b";
 
     const string Prompts = "^spm (init|join|domain attach|disk delete|guest delete|snapshot revert) (?!.*--yes)";
 
@@ -50,15 +50,17 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
     {
         await TypeAsync("spm init --domain /dev/mapper/WWID");
         await TypeAsync("spm join --domain /dev/mapper/WWID # on host2");
-        await TypeAsync("spm libvirt setup # on every host");
     }
 
     /// <summary>Starts the guest <c>db</c> on the first host. Its disk has an ext4 partition with the file /etc/fstab.</summary>
+    /// <remarks>As in a file system that is mounted, the file's current content is only in the journal.</remarks>
     public async Task CreateGuestAsync()
     {
         await DoAsync(pool.A, """
-            mkdir -p files/etc; echo 'the lost line' >files/etc/fstab
-            truncate -s 128M db.raw; mke2fs -q -t ext4 -E offset=1048576 -d files db.raw 100M
+            mkdir -p files/etc; echo 'an older line' >files/etc/fstab; echo 'the lost line' >block; truncate -s 4K block
+            mke2fs -q -t ext4 -b 4096 -d files ext4.raw 100M
+            printf 'jo\njw -b %s block\njc\n' "$(debugfs -R 'bmap /etc/fstab 0' ext4.raw 2>/dev/null)" | debugfs -w -f - ext4.raw
+            truncate -s 128M db.raw; dd if=ext4.raw of=db.raw bs=64K seek=16 conv=sparse,notrunc
             spm disk import db.raw --format raw --name db
             """);
         await DoAsync(pool.A, isLun
@@ -115,7 +117,7 @@ sealed class GuideReader(LibvirtPool pool, bool isLun) : IAsyncDisposable
             case ["systemctl", "start", "spm-node"]:
                 await StartNodeAsync(host);
                 return "";
-            case ["virsh", "shutdown" or "destroy", var guest]:
+            case ["virsh", "destroy", var guest]:
                 await host.DoAsync($"virsh destroy {guest}");
                 await host.UntilAsync("the guest's disks are released", $"! spm disk list | grep ' {guest}  *{host.Name} '");
                 return "";

@@ -96,7 +96,7 @@ public sealed class PoolGuideTests
         await reader.FollowAsync("recovery", "Repair a LUN");
         await reader.FollowAsync("recovery", "Recover a disk from the array's snapshot");
         await reader.FollowAsync("recovery", "Recover from a lost array");
-        await reader.TypeAsync("virsh shutdown db");
+        await reader.TypeAsync("spm guest stop db");
         await reader.DoAsync(reader.Pool.A, "spm disk export db restored.raw --format raw; cmp db.raw restored.raw");
     }
 

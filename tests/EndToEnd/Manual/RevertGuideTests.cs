@@ -82,7 +82,6 @@ public sealed class RevertGuideTests
         await using var reader = await GuideReader.StartAsync(isLun: true);
         var (first, second) = (reader.Pool.A, reader.Pool.B);
         await reader.TypeAsync("spm init --domain /dev/mapper/WWID");
-        await reader.TypeAsync("spm libvirt setup");
         await reader.CreateGuestAsync();
         await reader.TypeAsync("spm guest register db");
         await first.KillAsync("node");

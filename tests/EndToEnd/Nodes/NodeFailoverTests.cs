@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Json;
 using OvirtSpm.Contracts;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Lvm;
 
 namespace OvirtSpm.EndToEnd.Nodes;
 

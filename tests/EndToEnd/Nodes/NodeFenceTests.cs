@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OvirtSpm.Contracts;
+using OvirtSpm.EndToEnd.Lvm;
 using OvirtSpm.LvmMetadata.Store;
 
 namespace OvirtSpm.EndToEnd.Nodes;

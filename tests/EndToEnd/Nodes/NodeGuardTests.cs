@@ -1,4 +1,5 @@
 using OvirtSpm.Contracts;
+using OvirtSpm.EndToEnd.Lvm;
 
 namespace OvirtSpm.EndToEnd.Nodes;
 

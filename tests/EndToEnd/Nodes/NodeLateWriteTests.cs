@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using OvirtSpm.Contracts;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Lvm;
 using OvirtSpm.EndToEnd.Nodes.Faults;
 using OvirtSpm.LvmMetadata.Store;
 using OvirtSpm.Storage.Block.Domain;

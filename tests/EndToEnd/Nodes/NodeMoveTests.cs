@@ -1,6 +1,7 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.EndToEnd.Cli;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Lvm;
 using OvirtSpm.EndToEnd.Nbd;
 using OvirtSpm.Tools.Demo;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Lvm;
 using OvirtSpm.EndToEnd.Nbd;
 
 namespace OvirtSpm.EndToEnd.Nodes;

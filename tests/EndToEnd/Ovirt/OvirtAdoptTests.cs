@@ -1,6 +1,7 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.EndToEnd.Cli;
 using OvirtSpm.EndToEnd.Nodes;
+using OvirtSpm.EndToEnd.Sanlock;
 using OvirtSpm.Leases.OnDisk;
 
 namespace OvirtSpm.EndToEnd.Ovirt;

@@ -2,9 +2,10 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using OvirtSpm.Coordination;
-using OvirtSpm.Formats.Xleases;
 using OvirtSpm.EndToEnd.Cli;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Sanlock;
+using OvirtSpm.Formats.Xleases;
 
 namespace OvirtSpm.EndToEnd.Ovirt;
 

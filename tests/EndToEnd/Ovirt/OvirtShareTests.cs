@@ -1,6 +1,7 @@
-using OvirtSpm.Files.Tests;
 using OvirtSpm.EndToEnd.Cli;
 using OvirtSpm.EndToEnd.Qemu;
+using OvirtSpm.EndToEnd.Sanlock;
+using OvirtSpm.Files.Tests;
 
 namespace OvirtSpm.EndToEnd.Ovirt;
 

@@ -29,9 +29,7 @@ public sealed class WatchedFailoverTests(Chromium chromium) : IClassFixture<Chro
         var token = await a.DoAsync("spm access add ann --role admin");
         var (pageA, pageB) = (await LogInAsync(portA, token), await LogInAsync(portB, token));
         await prometheus.ShowsAsync("Guests running", 2);
-        await b.DoAsync("""
-            virsh qemu-monitor-command plain --hmp 'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend "write 0 140M"'
-            """);
+        await GrowDiskAsync(b, prometheus);
         await prometheus.ShowsAsync(MayLoseHost, 1);
         await prometheus.ShowsAsync(Missing, 0);
         await SettledAsync(a, pageA, pageB);
@@ -67,6 +65,17 @@ public sealed class WatchedFailoverTests(Chromium chromium) : IClassFixture<Chro
             spm guest start plain --on hostb
             """);
         return guest;
+    }
+
+    /// <summary>Only the SPM reports sizes, so Prometheus must scrape it before and after the growth, while it has power.</summary>
+    static async Task GrowDiskAsync(RackHost host, RackPrometheus prometheus)
+    {
+        const string Size = """spm_disk_allocated_bytes{disk="data"}""";
+        await Rack.UntilAsync("Prometheus has the disk's size", async () => await prometheus.ValuesAsync(Size) is not []);
+        await host.DoAsync("""
+            virsh qemu-monitor-command plain --hmp 'qemu-io -d /machine/peripheral/virtio-disk1/virtio-backend "write 0 140M"'
+            """);
+        await Rack.UntilAsync("Prometheus has seen the disk grow", async () => (await prometheus.ValuesAsync(Size)).Distinct().Count() > 1);
     }
 
     async Task<IPage> LogInAsync(RackPort port, string token)

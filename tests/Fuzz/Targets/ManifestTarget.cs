@@ -11,7 +11,7 @@ sealed class ManifestTarget : FuzzTarget
         from directory in (string[])["backups-lun", "nightly-lun"]
         from edit in (string[])["", """s/{/{"after":["a",null],"series":"s","fileBytes":0,"volume":null,/"""]
         select OutputOf($$"""
-            tar -xOf '{{Clone.At("tests/Shared/Fixtures/released/76d3736/backups.tar.xz")}}' --wildcards '{{directory}}/*.json' |
+            tar -xOf '{{Clone.At("tests/Shared/Fixtures/released/1.0.0/backups.tar.xz")}}' --wildcards '{{directory}}/*.json' |
                 tr -d ' \n' | sed 's/}{/}\n{/g' | sed '{{edit}}'
             """);
 

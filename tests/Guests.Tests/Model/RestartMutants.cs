@@ -63,7 +63,7 @@ static class RestartMutants
             Project, "Runs/EndRecorder.cs", "=> outside.OfRunning(running);",
             "=> running.Name is [] ? outside.OfRunning(running) : null;"),
         new("host-directory-ignored", "H32: a guest with a directory of its host may run anywhere",
-            Project, "Store/AllowedHosts.cs", "(!PortabilityCheck.UsesHost(definition))", "(definition.Name.Length > 0)"),
+            Project, "Store/AllowedHosts.cs", "(!DefinitionFacts.Of(record).UsesHost)", "(record.Xml.Length > 0)"),
         new("task-ignores-migration", "G4: a live task begins although a destination is prepared",
             Project, "Live/GuestTasks.cs", "RefuseMigrating(asked, note);", ""),
         new("migration-ignores-task", "G4: a destination is prepared although a live task runs",

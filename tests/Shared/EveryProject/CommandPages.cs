@@ -6,7 +6,7 @@ static class CommandPages
     static readonly string[] Names =
     [
         "reference/access", "reference/api", "reference/commands-disks", "reference/commands-domains", "reference/commands-hosts",
-        "internals/benchmarks", "reference/guests", "reference/metrics", "reference/settings", "reference/storage", "reference/README",
+        "reference/guests", "reference/metrics", "reference/settings", "reference/storage", "reference/README",
     ];
 
     /// <summary>The commands that the manual describes under a synonym, each with that synonym. It shows no other synonyms.</summary>
@@ -19,5 +19,5 @@ static class CommandPages
         ["volume restore"] = "backup restore",
     };
 
-    public static IEnumerable<string> All => Names.Select(name => Clone.At($"docs/{name}.md"));
+    public static IEnumerable<string> All => Names.Select(name => Clone.At($"docs/{name}.md")).Append(Clone.At("src/Api/README.md"));
 }

@@ -30,6 +30,7 @@ public sealed class HelpTests
     [InlineData("disk", "RM", "delete")]
     [InlineData("disk", "craete", "create")]
     [InlineData("disk", "attach", "spm guest attach")]
+    [InlineData("guest", "shutdown", "stop")]
     [InlineData("snapshot", "restore", "revert")]
     [InlineData("", "clone", "spm disk clone")]
     [InlineData("", "disks", "disk")]

@@ -29,6 +29,19 @@ public sealed class NodeEventsTests
     }
 
     [Fact]
+    public async Task The_whole_log_is_read_with_sixteen_requests()
+    {
+        var pool = await EventPool.CreateAsync();
+        await pool.Lead(5).WriteAsync(EventPool.Events("a"));
+        var reads = 0;
+        pool.Lun.BeforeRead = _ => reads++;
+
+        Assert.Single(await pool.ReadAsync());
+
+        Assert.Equal(16, reads);
+    }
+
+    [Fact]
     public async Task A_node_that_leads_no_pool_takes_no_events_and_more_than_a_thousand_at_once_are_refused()
     {
         var events = new NodeEvents((await EventPool.CreateAsync()).Domain, null, new ManualClock());

@@ -5,7 +5,7 @@ static class ReleasedLines
 {
     const string Folder = "tests/Shared/Fixtures/released";
 
-    public static string PathOf(string file) => Clone.At($"{Folder}/0e951ce3/{file}");
+    public static string PathOf(string file) => Clone.At($"{Folder}/1.5.0/{file}");
 
     public static IReadOnlyList<string> Of(string file) => StillOffered(File.ReadLines(PathOf(file)));
 

@@ -28,6 +28,26 @@ public sealed class NodeSettingsTests
         Assert.Contains(word, refusal.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("hostId")]
+    [InlineData("restartGuests")]
+    [InlineData("holdLimitSeconds")]
+    public void An_empty_number_or_switch_is_refused_instead_of_taking_its_default(string key)
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, $$"""{ "lun": "/l", "{{key}}": "" }""");
+            Func<NodeOptions>[] readers = [() => Read("--name n", file), () => NodeSettings.ReadFile(file)];
+            Assert.All(readers, read =>
+                Assert.Contains($"'{key}' is empty", Assert.Throws<Refusal>(() => read()).Message, StringComparison.Ordinal));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
     [Fact]
     public void The_command_line_wins_over_the_file_and_a_relative_state_becomes_one_path()
     {
@@ -58,6 +78,8 @@ public sealed class NodeSettingsTests
             Assert.Equal("/srv/b", Read("--host-id 1", file).Lun);
             File.WriteAllText(file, """{ "domain": "/dev/sdb", "lun": "/dev/sdb", "devices": "/dev/sdc" }""");
             Assert.Equal(["/dev/sdc"], Read("--host-id 1", file).Devices);
+            File.WriteAllText(file, """{ "restartGuests": true, "domain": "/srv/b", /* added */ "restartGuests": true, }""");
+            Assert.True(Read("--host-id 1", file).RestartGuests);
             File.WriteAllText(file, """{ "domain": "/srv/b", "lun": "/dev/sdb" }""");
             Assert.Contains("two names for one setting",
                 Assert.Throws<Refusal>(() => Read("--host-id 1", file)).Message, StringComparison.Ordinal);
@@ -73,6 +95,7 @@ public sealed class NodeSettingsTests
     [InlineData("""{ "watchdgo": "/dev/watchdog" }""", "Did you mean 'watchdog'?")]
     [InlineData("""{ "watchdog": ["/dev/watchdog"] }""", "'watchdog' must be a single value")]
     [InlineData("""{ "hostId": 1, "host-id": 2 }""", "two names for one setting")]
+    [InlineData("""{ "hostId": 1, "hostId": 2 }""", "duplicate key 'hostId'")]
     [InlineData("""{ "nmae": "x" }""", "Did you mean 'name'?")]
     [InlineData("{\n \"name\": \"x\"\n \"state\": \"y\" }", "LineNumber: 2")]
     public void A_mistake_in_the_file_is_named(string text, string said)

@@ -21,7 +21,7 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 
 /// <summary>
 /// Makes the OpenAPI document: routes, parameters, bodies and roles as the built application has them, replies and texts as
-/// <c>docs/reference/api.md</c> has them.
+/// <c>docs/reference/api.md</c> and <c>src/Api/README.md</c> have them.
 /// </summary>
 static partial class ApiDocumentMaker
 {

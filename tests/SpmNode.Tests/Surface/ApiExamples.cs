@@ -46,6 +46,7 @@ static class ApiExamples
         new StopGuestRequest(),
         new FitRequest(["Network:default"]),
         new CloneGuestRequest("web2"),
+        new RenameGuestRequest("legacy"),
         new MigrateGuestRequest("hostb"),
         new TunnelRequest(Guid.Parse(Template), Guid.Parse(Volume), "web", Runs: true, Autostart: false),
         new DeleteGuestRequest(Disks: true),

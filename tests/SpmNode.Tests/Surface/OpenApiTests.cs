@@ -18,7 +18,7 @@ public sealed class OpenApiTests : IAsyncLifetime
         "postDefinitionMigration", "postTunnels", "getTunnel", "deleteTunnel", "postHostEvacuation", "postHostReturn",
         "getAuthorityKey", "postAuthorityRenew", "getTransferVolumeContent", "postTransferChannels", "postChannelContent",
         "postChannelFinish", "deleteChannel", "postTransferDelegation", "postDefinitionClones", "postDefinitionSnapshots",
-        "postDefinitionSnapshotDeletion", "postDefinitionRevert", "postTransferMemory", "postTransferVolumeContent",
+        "postDefinitionSnapshotDeletion", "postDefinitionRevert", "postTransferMemory", "postTransferVolumeContent", "getGuestTaskNbd",
     ];
 
     readonly CancellationTokenSource ended = new();

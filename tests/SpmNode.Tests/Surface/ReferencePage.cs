@@ -5,7 +5,7 @@ namespace OvirtSpm.SpmNode.Tests.Surface;
 /// <summary>The tables of the reference pages, found by the heading of their first column.</summary>
 static partial class ReferencePage
 {
-    public const string Name = "docs/reference/*.md";
+    public const string Name = "docs/reference/*.md or src/Api/README.md";
 
     static readonly Lazy<IReadOnlyList<Row>> rows = new(() => [.. CommandPages.All.SelectMany(Read)]);
 

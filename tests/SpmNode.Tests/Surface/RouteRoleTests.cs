@@ -102,6 +102,7 @@ public sealed class RouteRoleTests
         Viewer GET /v1/backups
         Operator POST /v1/backups
         Operator DELETE /v1/guest-tasks/{task}
+        Operator GET /v1/guest-tasks/{task}/nbd
         Operator POST /v1/guest-tasks/{task}/finish
         Operator POST /v1/guest-tasks/{task}/advance
         Operator POST /v1/volumes/{volume}/migrate-prepare
@@ -154,11 +155,13 @@ public sealed class RouteRoleTests
         Viewer GET /v1/definitions/{guest}
         Viewer GET /v1/definitions/{guest}/snapshots
         Viewer GET /v1/load
+        Viewer GET /v1/guest-runs
         Operator POST /v1/definitions/{guest}/start
         Operator POST /v1/definitions/{guest}/snapshots
         Operator POST /v1/definitions/{guest}/snapshot-deletion
         Admin POST /v1/definitions/{guest}/revert
         Admin POST /v1/definitions/{guest}/clones
+        Admin POST /v1/definitions/{guest}/name
         Admin POST /v1/definitions/{guest}/migration
         Admin POST /v1/tunnels
         Admin GET /v1/tunnels/{tunnel}/{stream}

@@ -25,6 +25,22 @@ public sealed class PageGuestTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     [Fact]
+    public async Task A_guest_shows_the_addresses_that_its_agent_reports_and_is_found_by_them()
+    {
+        await using var served = await new PagePool().ServeAsync();
+        var user = new PageUser(await chromium.OpenAsync(served.Url));
+        GuestRunReply[] runs = [new("mail", Guid.Empty, "hostb", 0, 1, [], GuestRunReply.Answered, ["192.0.2.41", "2001:db8::41"])];
+        await user.Page.RouteAsync("**/v1/guest-runs?all=true", route =>
+            route.FulfillAsync(new() { Body = System.Text.Json.JsonSerializer.Serialize(runs, WireJson.Options) }));
+
+        await user.Page.ReloadAsync();
+
+        await Expect(user.Row("mail")).ToContainTextAsync("hostb192.0.2.41 2001:db8::41");
+        await user.TypeAsync("#search", "192.0.2.41");
+        await Expect(user.Page.Locator("#guests-note")).ToHaveTextAsync("1 of 6 guests");
+    }
+
+    [Fact]
     public async Task An_action_that_cannot_work_gives_its_reason_before_any_confirmation()
     {
         var pool = new PagePool();

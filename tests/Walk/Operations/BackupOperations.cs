@@ -20,8 +20,10 @@ static class BackupOperations
         Retry.Run($"back up {disk.Name}", () =>
         {
             var (name, failed) = ($"c{user.Seed}x{++attempts}", (Retry?)null);
+            // The help of an earlier release says to run the command on the guest's host.
+            var host = user.Pool.HasOption("volume backup", "wherever") ? user.AnyHost : disk.Guest?.Vm.Host;
             var backup = disk.Record(name, () => failed = Retry.Try(() =>
-                user.Spm($"volume backup {disk} --auto --to backup --checkpoint {name} --full-every 3 {options}", disk.Guest?.Vm.Host)));
+                user.Spm($"volume backup {disk} --auto --to backup --checkpoint {name} --full-every 3 {options}", host)));
             // Whatever has a manifest must be valid, even if the command has failed.
             if (failed is null || BackupCheck.ManifestOf(disk, name) is not null)
             {

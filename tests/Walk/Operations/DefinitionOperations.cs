@@ -12,6 +12,7 @@ static class DefinitionOperations
         new("roll-back-guest", disk => disk is { IsStopped: true, IsWritable: true }, RollBack)
             { Requires = ("guest restore", "--in-place"), Weight = 3 },
         new("clone-guest", disk => disk.IsStopped, Clone) { Requires = wholeGuests, Weight = 3, Locks = ["chains"] },
+        new("rename-guest", disk => disk.IsStopped, Rename) { Requires = ("guest", "rename"), Weight = 2 },
         new("revert-guest", disk => disk is { IsStopped: true, Snapshots.Count: < 2 }, Revert)
             { Requires = wholeGuests, Weight = 3, Locks = ["chains"] },
         new("evacuate", Evacuate) { Requires = feature, Scope = Scope.AllDisks, Locks = ["hosts"], Weight = 1, EvictsResident = true },
@@ -75,6 +76,22 @@ static class DefinitionOperations
         {
             Undefine(user, guest);
         }
+    }
+
+    /// <summary>The guest keeps its disk, and the hardware that it has got under its former name.</summary>
+    static void Rename(Operator user, Disk disk)
+    {
+        var (name, next) = (Register(user, disk, cpus: 1), $"n{user.Seed}");
+        user.Finish($"guest set {name} --memory 24M --cpus 3");
+        user.Finish($"guest rename {name} {next}", () => Definitions(user, next) is [var one] && one.Text("state") == "stopped");
+        Retry.Run($"{name} has become {next}", () =>
+        {
+            var found = Definitions(user, next);
+            Retry.Unless(Definitions(user, name) is [] && found is [var one] && (int)one["cpus"]! == 3
+                && (long)one["memoryBytes"]! == 24 << 20 && $"{one["disks"]![0]}" == disk.Top!.Image, string.Join(' ', found));
+        });
+        Undefine(user, name);
+        Unregister(user, next);
     }
 
     /// <summary>The disk keeps its content, and gets one snapshot. The definition goes back to one processor.</summary>

@@ -172,6 +172,18 @@ public sealed class BackupSelectionTests
         Assert.Equal(["db", "data"], BackupSelection.OfGuest([shared, inactive], "vm").Chosen.Select(disk => disk.Name));
     }
 
+    [Fact]
+    public void H14_another_host_saves_a_guest_only_if_it_has_the_domains_of_all_its_disks()
+    {
+        var whole = Guest(1, "vm", db);
+        var unattached = whole with { Disks = [.. whole.Disks, new("vdx", ReadOnly: false, Volume: null)] };
+        void Require(GuestUserReply guest) => GuestHost.RequireAllDisks([Survey("main", db) with { Guests = [guest] }], "vm");
+
+        Require(whole);
+        Assert.Contains("this host: vdx.", Assert.Throws<Refusal>(() => Require(unattached)).Message);
+        Assert.Contains("this host: vdy.", Assert.Throws<Refusal>(() => Require(whole with { LocalDisks = ["vdy"] })).Message);
+    }
+
     [Theory]
     [InlineData("vm", "is active on host2")]
     [InlineData("typo", "has no guest 'typo'")]

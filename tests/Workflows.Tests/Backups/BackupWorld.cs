@@ -157,7 +157,7 @@ sealed class BackupWorld : IAsyncDisposable
     public BackupRequest Nightly(string checkpoint) => new(Backups, new(checkpoint) { Disks = [] })
     {
         IsAutomatic = true,
-        CopyExport = (export, _, writer, path, _, stop) => ModelQemu.CopyAsync(export, writer, path, stop),
+        CopyExport = (export, _, writer, path, _, stop) => ModelQemu.CopyAsync(export.Disk, writer, path, stop),
     };
 
     public BackupRequest Manual(string checkpoint, string? guest, params string[] disks) =>

@@ -192,7 +192,7 @@ public sealed class GuestBackupTests : IAsyncLifetime
         var (clock, read) = (new ManualClock(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
         var command = new TestCommand(world.Nodes);
         var context = command.Context with { Clock = clock };
-        var domain = await DomainSurvey.ReadAsync(context, context.Domains.All[0], on: null);
+        var domain = await DomainSurvey.ReadAsync(context, context.Domains.All[0]);
         await using var held = await HeldDisk.OpenAsync(context, domain.Describe(domain.Disks[0].Top));
         command.BeforeRequest = () => Task.FromResult(read.TrySetResult());
 
@@ -230,12 +230,28 @@ public sealed class GuestBackupTests : IAsyncLifetime
             CopyExport = async (export, _, writer, path, _, stop) =>
             {
                 await world.WriteAsync(guest);
-                return await ModelQemu.CopyAsync(export, writer, path, stop);
+                return await ModelQemu.CopyAsync(export.Disk, writer, path, stop);
             },
         });
 
         await world.RestoreAsync("vm", "copy");
         await world.AssertReadsAsync("copy", 1, 1);
+    }
+
+    [Fact]
+    public async Task A_node_that_cannot_send_a_backup_is_named_as_too_old_and_nothing_is_published()
+    {
+        await world.TryStartAsync(await world.AddGuestAsync("vm", 0));
+
+        // The SPM's tasks have no such route, like the guests' tasks on a node of the last release.
+        var outcome = await world.TryBackUpAsync(world.Manual("mon", "vm") with
+        {
+            CopyExport = (export, openBase, writer, path, progress, stop) =>
+                BackupCopy.WriteAsync(export with { Task = "other" }, openBase, writer, path, progress, stop),
+        });
+
+        Assert.Contains("is too old to send one", Assert.Single(outcome.Failures).Message);
+        Assert.Empty(world.Catalog.All);
     }
 
     [Theory]

@@ -62,6 +62,8 @@ sealed class ModelDefinitions(BackupWorld world, TestNode node) : IGuestDefiniti
                 guest.Take(GuestArchive.Read(end.Data));
                 (guest.Rollback, guest.Unfinished, guest.Revision) = (null, null, guest.Revision + 1);
                 return new(guest.Describe());
+            case DefinitionStep.Peek:
+                return new(Data: new byte[512]);
             case DefinitionStep.Renewing:
                 return new() { Gone = [.. world.GoneHosts] };
             default:

@@ -39,7 +39,7 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
         {
             throw Refusal.NotFound("no watched guest has the disk.").Because(GuestWork.NoGuest);
         }
-        var id = LiveMark.TaskOf(1, (ulong)Interlocked.Increment(ref count));
+        var id = LiveMark.TaskOf(node.HostId, (ulong)Interlocked.Increment(ref count));
         var exports = volumes.ConvertAll(volume => new BackupExport(
             volume.Volume, volume.Image, volume.Alias, MemoryDisks.DiskBytes, world.At($"{id}-{volume.Volume}"), null, null));
         Freeze(exports);
@@ -76,6 +76,8 @@ sealed class ModelQemu(BackupWorld world, TestNode node) : IGuestTasks
     public TaskReply Cancel(string task) => End(task, "cancelled");
 
     public TaskReply Finish(string task) => End(task, "done");
+
+    public BackupSocket SocketOf(string task) => throw new NotSupportedException();
 
     public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => throw new NotSupportedException();
 

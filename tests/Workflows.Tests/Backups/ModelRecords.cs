@@ -47,6 +47,9 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
             case RecordStep.Release release:
                 found.Claims = ClaimRules.Release(found.Claims, release);
                 break;
+            case RecordStep.Rename rename:
+                (found.Name, found.Rollback, found.Unfinished, found.Revision) = (rename.Name, null, null, found.Revision + 1);
+                break;
             case RecordStep.Delete:
                 world.Guests.Remove(found);
                 break;
@@ -65,6 +68,8 @@ sealed class ModelRecords(BackupWorld world) : IGuestCommands
     public Task<HostLoadReply> LoadAsync(string? guest) => Task.FromResult(new HostLoadReply(0, 0, 1 << 30, 0, HasLibvirt: true));
 
     public Task<DefinitionReply> SetAsync(string guest, GuestSettingsRequest request) => Task.FromResult(Find(guest).Describe());
+
+    public Task<IReadOnlyList<GuestRunReply>> RunsAsync(string? guest) => Task.FromResult<IReadOnlyList<GuestRunReply>>([]);
 
     public Task<DefinitionReply> StartAsync(string guest, StartGuestRequest request) => throw new NotSupportedException();
 

@@ -46,6 +46,8 @@ sealed class RunningDisk(TestNode node) : IGuestTasks
 
     public TaskReply Finish(string task) => throw new NotSupportedException();
 
+    public BackupSocket SocketOf(string task) => throw new NotSupportedException();
+
     public Task<ActivateVolumeReply> PrepareMigrationAsync(string reference) => throw new NotSupportedException();
 
     public Task<PeerReply> AnswerAsync(PeerStep step) => throw new NotSupportedException();

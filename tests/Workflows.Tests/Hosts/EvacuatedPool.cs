@@ -161,6 +161,8 @@ sealed class EvacuatedPool : IGuestOperations, ICallers, IGuestDefinitions, IAsy
 
         public Task<HostLoadReply> LoadAsync(string? guest) => throw new NotSupportedException();
 
+        public Task<IReadOnlyList<GuestRunReply>> RunsAsync(string? guest) => throw new NotSupportedException();
+
         public Task<PowerOffReply> PowerOffAsync(string guest, PowerOffRequest request) => throw new NotSupportedException();
 
         public Task<DefinitionReply> RereadAsync(string guest) => throw new NotSupportedException();

@@ -76,6 +76,73 @@ public sealed class WholeGuestTests : IAsyncLifetime
         });
 
     [Fact, Trait("sweep", "workflows")]
+    public Task Interrupted_clones_of_a_running_guests_snapshot_are_completed_by_a_repetition() => TestCommand.InterruptEverywhereAsync(
+        world.Nodes,
+        async () =>
+        {
+            await PrepareAsync();
+            await RunAsync(new SnapshotGuestRequest("one"));
+            await world.WriteAsync(guest);
+            guest.IsRunning = true;
+        },
+        context => RunAsync(new CloneGuestRequest { Names = ["a", "b"], Snapshot = "one", IfAbsent = true }, context),
+        async () =>
+        {
+            await world.AssertDisksAsync("a-vda", "a-vdb", "b-vda", "b-vdb", "vm-0", "vm-1");
+            Assert.Equal([guest.Firmware - 1, guest.Firmware - 1], world.Guests.Where(one => one != guest).Select(one => one.Firmware));
+        });
+
+    [Fact]
+    public async Task A_name_that_is_taken_refuses_all_clones_before_the_first_copy()
+    {
+        await RunAsync(new CloneGuestRequest("b"));
+
+        await AssertRefusedAsync(new CloneGuestRequest { Names = ["a", "b"] }, "'b' already exists");
+        await AssertRefusedAsync(new CloneGuestRequest { Names = ["a", "vm"], IfAbsent = true }, "'vm' already exists");
+
+        await world.AssertDisksAsync("b-vda", "b-vdb", "vm-0", "vm-1");
+    }
+
+    [Fact]
+    public async Task Clones_that_fail_halfway_name_those_that_exist()
+    {
+        var command = new TestCommand(world.Nodes);
+        world.Nodes[1].Intercept = request =>
+            request is VolumeChange.Rename { Alias: "b-vdb" } ? throw Refusal.NoSpace("the pool is full.") : null;
+
+        await Assert.ThrowsAsync<Refusal>(() => RunAsync(new CloneGuestRequest { Names = ["a", "b"] }, command.Context));
+
+        Assert.Contains("these clones exist: 'a'.", string.Concat(command.Context.Progress.Details.Notes));
+    }
+
+    [Theory, Trait("sweep", "workflows")]
+    [InlineData("shop")]
+    [InlineData("vm-old")]
+    public Task H33_an_interrupted_rename_blocks_the_guest_until_it_is_repeated(string name) => TestCommand.InterruptEverywhereAsync(
+        world.Nodes, PrepareAsync,
+        context => new GuestOperations().RunAsync(InNode(context), new RenameGuestRequest(name) { Disk = $"{guest.Uuid}" }, "disk-1-0"),
+        async () =>
+        {
+            await world.AssertDisksAsync($"{name}-0", $"{name}-1");
+            Assert.Equal((name, null), (guest.Name, guest.Rollback));
+        },
+        async () => Assert.True(
+            guest.Rollback is not null || (await world.AliasesAsync()).SequenceEqual([$"{guest.Name}-0", $"{guest.Name}-1"])));
+
+    [Fact]
+    public async Task A_rename_is_refused_for_a_running_guest_a_taken_name_and_a_pool_with_an_earlier_release()
+    {
+        await RunAsync(new CloneGuestRequest("other"));
+        await AssertRefusedAsync(new RenameGuestRequest("other"), "another guest named 'other'");
+        guest.IsRunning = true;
+        await AssertRefusedAsync(new RenameGuestRequest("shop"), "spm guest stop vm");
+        (guest.IsRunning, world.StoresClaims) = (false, false);
+        await AssertRefusedAsync(new RenameGuestRequest("shop"), "Upgrade all hosts");
+
+        Assert.Equal(("vm", null), (guest.Name, guest.Rollback));
+    }
+
+    [Fact, Trait("sweep", "workflows")]
     public Task An_interrupted_deletion_blocks_the_guest_until_it_is_repeated() => TestCommand.InterruptEverywhereAsync(
         world.Nodes, PrepareAsync,
         context => world.Guests is [] ? Task.CompletedTask : RunAsync(new DeleteGuestRequest(Disks: true), context),
@@ -338,6 +405,43 @@ public sealed class WholeGuestTests : IAsyncLifetime
         }
 
         Assert.Equal(few, await CountRequestsAsync());
+    }
+
+    [Fact]
+    public async Task The_description_of_a_guest_asks_each_domain_only_for_that_guests_verdict()
+    {
+        await world.AddGuestAsync("other", 0);
+        System.Collections.Concurrent.ConcurrentQueue<string> asked = [];
+        var command = new TestCommand(world.Nodes) { BeforeStep = request => Task.Run(() => asked.Enqueue(request)) };
+        await using var node = command.Connect(world.Nodes[0].Url);
+
+        await (await DescribeAsync(command)).InfoAsync();
+
+        Assert.Equal(2, asked.Count(request => request.StartsWith("GET /v1/definitions?all=true&name=vm ", StringComparison.Ordinal)));
+        Assert.Equal("vm", Assert.Single(await node.VerdictsAsync("vm")).Name);
+    }
+
+    [Fact]
+    public async Task The_limit_for_other_domains_does_not_apply_to_the_nodes_own()
+    {
+        world.Nodes[0].BeforeRead = request => Task.Delay(request is ListVolumesRequest ? 100 : 0);
+
+        var pool = await PoolDisks.ReadAsync(InNode(new TestCommand(world.Nodes).Context), timeout: TimeSpan.FromMilliseconds(4));
+
+        Assert.Contains(pool.All, disk => disk.Name == "vm-0");
+    }
+
+    [Fact]
+    public async Task A_host_finds_the_guests_of_a_disk_on_a_LUN_with_one_list_of_the_volumes()
+    {
+        var top = await world.Nodes[0].AskAsync(new GetVolumeRequest("vm-0"));
+        List<IPoolRequest> reads = [];
+        world.Nodes[0].BeforeRead = request => Task.Run(() => reads.Add(request));
+
+        var disk = await DiskCatalog.OwnSummaryAsync(world.Nodes[0], top.Volume);
+
+        Assert.Equal("vm-0", disk.Name);
+        Assert.IsType<ListVolumesRequest>(Assert.Single(reads));
     }
 
     [Theory]

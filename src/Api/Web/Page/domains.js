@@ -73,11 +73,14 @@ function draw(replies, verdicts) {
   });
 }
 
+// Returns null unless the domain has answered.
+export const readFrom = (domain, route) => get(`/v1/domains/${encodeURIComponent(domain)}/${route}`, 15000)
+  .then((response) => (response.ok ? response.json() : null)).catch(() => null);
+
 export async function readOtherDomains(withDisks) {
   if (withDisks) disksReadAt = Date.now();
   await Promise.all(otherDomains.map(async ({ name, reply }) => {
-    const read = (route) => reply && get(`/v1/domains/${encodeURIComponent(name)}/${route}`, 15000)
-      .then((response) => (response.ok ? response.json() : null)).catch(() => null);
+    const read = (route) => reply && readFrom(name, route);
     const [guests, volumes] = await Promise.all([read('definitions?all=true'), withDisks && read('volumes?staleSizes=true')]);
     const known = elsewhere.get(name) ?? { guests: [], disks: [] };
     elsewhere.set(name, { guests: guests?.map((guest) => ({ verdict: unknown, ...guest })) ?? doubted(known.guests),

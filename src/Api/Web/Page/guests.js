@@ -1,4 +1,5 @@
 // The rows of the guests: the registered ones of all domains, and those that a host only watches.
+import { addressesOf } from './addresses.js';
 import { allGuests, disksElsewhere, linkTo, otherDomains, readOtherDomains } from './domains.js';
 import { date } from './format.js';
 import { actionsOfGuest, actionsOfSnapshot } from './guest-jobs.js';
@@ -24,6 +25,7 @@ export function describeGuests(disks, changed) {
     const guest = { ...entry, disks: [...new Set([...entry.disks, ...earlier].map((id) => byId.get(id)).filter(Boolean))] };
     lastDisks.set(guest.key, guest.disks.map((disk) => disk.id));
     guest.lacksDisk = guest.verdict.state === 'stopped' && entry.disks.some((id) => !byId.has(id) && isMissing(id));
+    guest.addresses = addressesOf(guest, changed);
     guest.task = tasks.get(guest.name) ?? guest.disks.find((disk) => disk.task)?.task;
     for (const disk of guest.disks) Object.assign(disk, { guest: guest.name, isWatched: guest.verdict.state !== 'unknown' });
     return Object.assign(guest, summaryOf(guest), foldOf(guest, guests.length <= few, changed));
@@ -60,7 +62,7 @@ function summaryOf(guest) {
     backup: backup && { ...backup, neverSucceeded: backups.length < own.length || backups.some((one) => one.neverSucceeded) },
     backupNote: own.length < disks.length && (own.length ? 'this domain only' : `see ${disks[0].domain}`),
     rank: ranks[level] ?? (state === 'running' ? 2 : 3), tags: [guest.restart && 'restart', guest.unregistered && 'not registered'],
-    names: [name, host, ...disks.map((disk) => disk.names), ...snapshotNames(guest)].join('\n'),
+    names: [name, host, ...guest.addresses, ...guest.macs ?? [], ...disks.map((disk) => disk.names), ...snapshotNames(guest)].join('\n'),
     uuids: [guest.key, ...disks.flatMap((disk) => disk.uuids ?? [])],
     actions: () => actionsOfGuest(guest),
   };

@@ -1,7 +1,7 @@
 // A searched, sorted and paged table of guests or disks. Each item is a row, and can have further rows beneath it.
 //
-// A row has: key, name, tags, state, more, level, rank (the worst is 0), host, backup, backupNote, size, used, title (for its
-// buttons), actions(), beneath() and `names`, the text that a search looks at. A row that folds also has isOpen and toggle().
+// A row has: key, name, tags, state, more, level, rank (the worst is 0), host, addresses, backup, backupNote, size, used, title (for
+// its buttons), actions(), beneath() and `names`, the text that a search looks at. A row that folds also has isOpen and toggle().
 import { buttons, find, list, make, say } from './dom.js';
 import { count, date, many, size } from './format.js';
 import { buttonsOf } from './menu.js';
@@ -87,8 +87,8 @@ function flatten(row, above, depth) {
 
 function create() {
   const row = make('tr', '', make('th', '', make('button', 'fold'), make('span'), make('span')),
-    make('td', '', make('span'), make('span', 'beside')), make('td'), make('td'), make('td', 'number'), make('td', 'number'),
-    make('td', 'acts'));
+    make('td', '', make('span'), make('span', 'beside')), make('td', '', make('span'), make('span', 'addresses')), make('td'),
+    make('td', 'number'), make('td', 'number'), make('td', 'acts'));
   row.firstChild.scope = 'row';
   return row;
 }
@@ -105,7 +105,8 @@ function draw(element, row) {
   state.className = row.level ?? '';
   say(state.firstChild, row.state);
   say(state.lastChild, row.more ?? '');
-  say(host, row.host ?? '');
+  say(host.firstChild, row.host ?? '');
+  say(host.lastChild, (row.addresses ?? []).join(' '));
   const age = row.backup && (row.backup.neverSucceeded ? 'none yet' : date(row.backup.since));
   say(backup, [age, row.backupNote].filter(Boolean).join(', '));
   backup.className = Date.now() - Date.parse(row.backup?.since) > backupOverdueMs ? 'care' : '';

@@ -35,7 +35,14 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             Work.Save(Work.Note with { HasStarted = true });
         }
-        var socket = backup.Socket ?? await StartServerAsync(guest, asked.Instant);
+        // QEMU is known to be able to create a socket in either place.
+        var directory = await guest.PrivateDirectoryAsync();
+        var ownSocket = directory is null ? $"{guest.Asked.Qmp}.nbd" : $"{directory}/spm.nbd";
+        var socket = backup.Socket ?? ownSocket;
+        if (backup.Socket is null)
+        {
+            await StartServerAsync(guest, socket, isOfLibvirt: directory is not null, asked.Instant);
+        }
         var layers = disks.Select(disk => new NewLayer(disk.Top.Uuid, ScratchIds.Next(), disk.Image.SizeBytes)).ToList();
         await Host.AskSpmAsync(Work, new LiveStep.Scratch(layers));
 
@@ -66,12 +73,22 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         {
             await guest.Orders.RunAsync("block-export-add", new { Type = "nbd", Id = NameOf(number), NodeName = NameOf(number), disk.Top.Name, Bitmaps = bases[number] is null ? null : new[] { Changed } });
         }
+        using var readers = new CancellationTokenSource();
+        Work.Socket = new BackupSocket(socket, IsOwn: socket == ownSocket, readers.Token);
         Work.Status = Work.Status with
         {
             Exports = [.. disks.Zip(bases, (disk, since) => new BackupExport(
                 disk.Top.Name, $"{disk.Top.Slot!.Image}", disk.Top.Alias, disk.Image.SizeBytes, socket, since is null ? null : $"qemu:dirty-bitmap:{Changed}", since?.Task))],
         };
-        await AwaitReaderAsync(guest, isStaged ? 0 : disks.Count, backup.IdleSeconds);
+        try
+        {
+            await AwaitReaderAsync(guest, isStaged ? 0 : disks.Count, backup.IdleSeconds);
+        }
+        finally
+        {
+            // G11: the connections that the node relays must be closed before the server stops.
+            await readers.CancelAsync();
+        }
     }
 
     public override async Task SettleAsync(LiveGuest guest, TaskVolumes pool)
@@ -136,11 +153,8 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
         yield return Checkpoints.Merge(disk.Image, since.Bitmap, scratch, Changed);
     }
 
-    /// <returns>The server's socket, in a directory where QEMU is known to be able to create one.</returns>
-    async Task<string> StartServerAsync(LiveGuest guest, InstantRole? role)
+    async Task StartServerAsync(LiveGuest guest, string socket, bool isOfLibvirt, InstantRole? role)
     {
-        var directory = await guest.PrivateDirectoryAsync();
-        var socket = directory is null ? $"{guest.Asked.Qmp}.nbd" : $"{directory}/spm.nbd";
         if (role == InstantRole.Leader)
         {
             Work.Status = Work.Status with { Socket = socket };
@@ -162,11 +176,10 @@ sealed class BackupFlow(LiveHost host, GuestTask task) : LiveFlow(host, task)
                 $"{refused.Message}. QEMU has only one NBD server: if another program started it, specify its socket with --socket.");
         }
         // G11: nothing is exported yet, but a client that came before the change of the owner could wait for the export.
-        if (directory is not null && GuestSocket.TryReserve(socket) && GuestSocket.HasClients(socket))
+        if (isOfLibvirt && GuestSocket.TryReserve(socket) && GuestSocket.HasClients(socket))
         {
             throw Refusal.Conflict($"the backup was not started: another process has connected to {socket}. Try again.");
         }
-        return socket;
     }
 
     /// <returns>False if the task was cancelled.</returns>

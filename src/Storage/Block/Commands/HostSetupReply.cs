@@ -5,4 +5,8 @@ namespace OvirtSpm.Storage.Block.Commands;
 /// <param name="Removed">The lines to remove from the file.</param>
 /// <param name="Added">The lines to add to the file.</param>
 /// <param name="Notes">Further notes for the operator, or the reason why no change is needed.</param>
-sealed record HostSetupReply(string File, bool Written, IReadOnlyList<string> Removed, IReadOnlyList<string> Added, IReadOnlyList<string> Notes);
+sealed record HostSetupReply(
+    string File, bool Written, IReadOnlyList<string> Removed, IReadOnlyList<string> Added, IReadOnlyList<string> Notes)
+{
+    public bool Changed => Written;
+}

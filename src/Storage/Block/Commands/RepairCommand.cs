@@ -12,7 +12,10 @@ namespace OvirtSpm.Storage.Block.Commands;
 static class RepairCommand
 {
     /// <param name="Saved">The directory that has the overwritten sectors.</param>
-    sealed record Reply(string Domain, string Source, bool Written, string[] Steps, List<string> Risks, List<string> Lost, string? Saved);
+    sealed record Reply(string Domain, string Source, bool Written, string[] Steps, List<string> Risks, List<string> Lost, string? Saved)
+    {
+        public bool Changed => Written;
+    }
 
     public static Command Create()
     {

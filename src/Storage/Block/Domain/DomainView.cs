@@ -16,7 +16,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
 
     DiskMap Disks => field ??= DiskMap.Of(Volumes);
 
-    HashSet<Guid> Parents => field ??= [.. Volumes.Select(volume => volume.Parent).Where(parent => parent != Guid.Empty)];
+    ILookup<Guid, VolumeInfo> ByParent => field ??= Volumes.Where(volume => volume.Parent != Guid.Empty).ToLookup(volume => volume.Parent);
 
     public static Task<DomainView> ReadAsync(StorageDomain domain, VolumeGroup group) =>
         JoinAsync(domain, group, [.. group.LogicalVolumes.Select(Facts)]);
@@ -64,7 +64,7 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
             view = await JoinAsync(domain, group, index.Around(volumes, withClones: true));
         }
         // The slot's parent is authoritative, and after damage or an interrupted update it may differ from the tags. Read all slots then.
-        return view.Parents.All(parent => view.Find(parent) is not null) ? view : await ReadAsync(domain, group);
+        return view.ByParent.All(children => view.Find(children.Key) is not null) ? view : await ReadAsync(domain, group);
     }
 
     VolumeInfo? Match(string reference) => (VolumeReference.Resolve(reference, Volumes) as VolumeResolution.Found)?.Volume;
@@ -120,12 +120,12 @@ sealed record DomainView(StorageDomain Domain, VolumeGroup Group, ImmutableArray
             ? new VolumeImage(Domain.Devices.Table(Group, lv)) : null;
 
     public VolumeReply Describe(VolumeInfo volume, IReadOnlyList<ActiveHost> users) =>
-        VolumeDescription.Describe(volume, Disks, Parents.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), users)
+        VolumeDescription.Describe(volume, Disks, ByParent.Contains(volume.Uuid), MaximumBytes(volume, Group.ExtentSizeBytes), users)
             with { VirtualSizeBytes = VirtualBytes(volume) };
 
     /// <summary>The size that a guest sees; 0 if the slot is invalid.</summary>
     public long VirtualBytes(VolumeInfo volume) => volume.Slot is { Format: VolumeFormat.Raw }
-        ? RawSize.OnLun(volume, Group.ExtentSizeBytes, Volumes) : volume.Slot?.CapacityBytes ?? 0;
+        ? RawSize.OnLun(volume, Group.ExtentSizeBytes, ByParent[volume.Uuid]) : volume.Slot?.CapacityBytes ?? 0;
 
     /// <summary>The nominal size, or the allocation of a thin volume that has outgrown it.</summary>
     public static long MaximumBytes(VolumeInfo volume, long extentBytes) =>

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OvirtSpm.Storage.Block.Domain;
 
 /// <summary>R54: the slots that this host has read. Each use first reads from the LUN which of them the SPM has changed.</summary>
@@ -7,6 +9,8 @@ namespace OvirtSpm.Storage.Block.Domain;
 /// </remarks>
 sealed class SlotCache(PoolDomain domain)
 {
+    static readonly ConditionalWeakTable<VolumeGroup, List<SlotOwner>> Owners = [];
+
     Known? known;
 
     /// <summary>Returns the current slots of all volumes in the metadata, which the caller has just read.</summary>
@@ -21,7 +25,7 @@ sealed class SlotCache(PoolDomain domain)
         {
             return before.Slots;
         }
-        var owners = OwnersIn(group).ToList();
+        var owners = Owners.GetValue(group, static text => [.. OwnersIn(text)]);
         Dictionary<int, SlotReading> slots = [];
         HashSet<int> unknown = [];
         foreach (var owner in owners)
@@ -38,6 +42,11 @@ sealed class SlotCache(PoolDomain domain)
         foreach (var (slot, reading) in await new SlotStore(domain.Slots, domain.Uuid).ReadAsync(unknown))
         {
             slots[slot] = reading;
+        }
+        // The slot that was announced last is read every time. If it is as before, the callers need not join all volumes again.
+        if (ReferenceEquals(before?.Group, group) && slots.All(slot => slot.Value == before!.Slots[slot.Key]))
+        {
+            slots = before!.Slots;
         }
         // A damaged slot is read every time, because a repair announces nothing.
         var kept = owners.Where(owner => owner.IsComplete && slots[owner.Slot].Slot is not null).Distinct();

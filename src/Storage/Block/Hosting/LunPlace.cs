@@ -39,7 +39,7 @@ sealed class LunPlace(DomainAddress address) : SharedPlace
     {
         using var lun = Open(readOnly: true);
         var view = await new LunReader(lun).ViewAsync();
-        return await new DomainImages(view, await LunReader.UsersAsync(view.Domain)).EndsAsync(volume);
+        return await new DomainImages(view, await LunReader.UsersAsync(view.Domain, view.Volumes)).EndsAsync(volume);
     }
 
     public override async Task ExportAsync(RescueExport export, CancellationToken stop)

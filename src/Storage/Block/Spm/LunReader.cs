@@ -132,14 +132,14 @@ sealed class LunReader(ILun lun) : IStoragePool
 
     public static async Task<IReadOnlyList<VolumeReply>> DescribeAsync(DomainView view)
     {
-        var users = await UsersAsync(view.Domain);
+        var users = await UsersAsync(view.Domain, view.Volumes);
         return [.. view.Volumes.Select(volume => view.Describe(volume, users(volume)))];
     }
 
     public static async Task<VolumeReply> DescribeAsync(DomainView view, string reference)
     {
         var volume = view.Find(reference);
-        return view.Describe(volume, (await UsersAsync(view.Domain))(volume));
+        return view.Describe(volume, (await UsersAsync(view.Domain, [volume]))(volume));
     }
 
     static async Task<SnapshotsReply> SnapshotsAsync(DomainView view, ListSnapshotsRequest asked)
@@ -163,7 +163,8 @@ sealed class LunReader(ILun lun) : IStoragePool
         return ValueTask.CompletedTask;
     }
 
-    public static async Task<Func<VolumeInfo, IReadOnlyList<ActiveHost>>> UsersAsync(StorageDomain domain)
+    /// <param name="volumes">The only volumes for which the result may be called.</param>
+    public static async Task<Func<VolumeInfo, IReadOnlyList<ActiveHost>>> UsersAsync(StorageDomain domain, IEnumerable<VolumeInfo> volumes)
     {
         if (domain is not PoolDomain pool)
         {
@@ -173,7 +174,8 @@ sealed class LunReader(ILun lun) : IStoragePool
             return _ => hosts;
         }
         var table = await ActivationMaps.ReadAllAsync(pool);
-        var records = await new HostRecordStore(pool).ReadAllAsync();
+        var isAnyInUse = volumes.Any(volume => volume.Tags.Slot is { } slot && table.UsersOf(slot) is not []);
+        var records = isAnyInUse ? await new HostRecordStore(pool).ReadAllAsync() : [];
         return volume => volume.Tags.Slot is not { } slot ? [] : [.. table.UsersOf(slot).Select(user =>
             new ActiveHost(records[user.Host - 1].Newest?.Name, user.Host, user.Use switch
             {

@@ -1,5 +1,6 @@
 using OvirtSpm.Contracts;
 using OvirtSpm.EndToEnd.Demo;
+using OvirtSpm.EndToEnd.Lvm;
 
 namespace OvirtSpm.EndToEnd.Nodes.Faults;
 
