@@ -1,5 +1,7 @@
 # The image of the demonstration in compose.yaml, which also says what has been tested.
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+# The native spm needs a linker.
+RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev
 WORKDIR /source
 COPY . .
 RUN ./spm package --output /packages

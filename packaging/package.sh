@@ -6,6 +6,9 @@
 #   make_package ARGUMENT...        prints the path of the package; that of the Proxmox VE plugin is made beside it
 : "${program:?is set by ./spm, which sources this file}" "${root:?}" "${state:?}" "${dotnet:?}"
 
+# shellcheck source=packaging/native/compile.sh
+source "$root/packaging/native/compile.sh"
+
 package_usage='./spm package [--arch amd64|arm64] [--output DIRECTORY] [--quick]'
 
 # The version that Directory.Build.props has; between releases with the commit behind it, so that a later commit is an update.
@@ -41,6 +44,7 @@ publish() {
 
 make_package() {
     local arch output='' quick='' version folder stage doc rid qemu writer options=() work=$state/package
+    local command=spm start='It has no native spm, so commands start more slowly.'
     arch=$(dpkg --print-architecture 2>/dev/null) || die "dpkg is missing: packages are made on Debian."
     while (($# > 0)); do
         case $1 in
@@ -75,7 +79,15 @@ make_package() {
     publish "$rid" "$folder" "${options[@]}"
     # For traces with LTTng, which would have to be installed; documentation for compilers.
     rm -f "$folder"/libcoreclrtraceptprovider.so "$folder"/*.xml
-    ln -s ../lib/ovirt-spm/program/spm "$stage/usr/bin/spm"
+    if [[ -z $quick ]]; then
+        compile_native "$work/build/bin/SpmNode/release_$rid" "$arch" "$folder/native"
+        case $? in
+            0) command=native/spm start='Its command spm is native code.' ;;
+            2) say "the package has the managed program alone, so its commands start more slowly." ;;
+            *) exit 1 ;;
+        esac
+    fi
+    ln -s "../lib/ovirt-spm/program/$command" "$stage/usr/bin/spm"
 
     # Manual, completion and example are the program's own words.
     if [[ $arch == "$(dpkg --print-architecture)" ]]; then
@@ -87,7 +99,7 @@ make_package() {
     "$writer" manual "$stage/usr/share" >/dev/null || die "the manual could not be written."
     find "$stage/usr/share/man" -type f -exec gzip -9n {} +
     mkdir -p "$doc/examples" && mv "$stage/usr/share/spm/node.json" "$doc/examples/" && rmdir "$stage/usr/share/spm"
-    cp "$root"/docker/grafana/dashboards/*.json "$root/packaging/health-mail" "$doc/examples/"
+    cp "$root"/docker/grafana/dashboards/*.json "$root"/packaging/{health-mail,guests.yml} "$doc/examples/"
     guides "$doc" || die "the guides could not be copied."
     mv "$stage/usr/share/zsh/site-functions" "$stage/usr/share/zsh/vendor-completions"
 
@@ -111,10 +123,10 @@ make_package() {
     mkdir -p "$stage/usr/share/lintian/overrides" && cp "$root/packaging/lintian-overrides" "$stage/usr/share/lintian/overrides/ovirt-spm"
 
     find "$stage" -type d -exec chmod 755 {} + -o -type f -exec chmod 644 {} +
-    chmod 755 "$folder/spm" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm" "$stage/usr/sbin/fence_pacemaker"
+    chmod 755 "$folder/spm" "$folder/$command" "$folder/createdump" "$stage/etc/libvirt/hooks/qemu.d/spm" "$stage/usr/sbin/fence_pacemaker"
     cp "$root"/packaging/{postinst,prerm,postrm} "$stage/DEBIAN/" && chmod 755 "$stage"/DEBIAN/*
     sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$arch/; s/@QEMU@/$qemu/; s/@SIZE@/$(du -k -s --apparent-size "$stage/usr" | cut -f1)/" \
-        "$root/packaging/control" >"$stage/DEBIAN/control"
+        -e "s/@START@/$start/" "$root/packaging/control" >"$stage/DEBIAN/control"
     (cd "$stage" && find usr -type f -print0 | LC_ALL=C sort -z | xargs -0 md5sum) >"$stage/DEBIAN/md5sums"
     chmod 644 "$stage"/DEBIAN/{conffiles,control,md5sums}
 
@@ -125,11 +137,12 @@ make_package() {
     echo "$output/ovirt-spm_${version}_$arch.deb"
 }
 
-# guides DIRECTORY: installs the guides and the alerts that refer to them. A link into the source tree becomes plain text.
+# guides DIRECTORY: installs the users' manual and the alerts that refer to it. A link to any other file becomes plain text.
 guides() {
-    cp -r "$root/README.md" "$root/docs" "$1/" &&
-        sed -i -E 's,\[([^]]+)\]\((tests/[^)#]+|[A-Z]+\.md)[^)]*\),\1 (\2 in the source),g' "$1/README.md" &&
-        sed -i -E 's,\[([^]]+)\]\(\.\./\.\./([^)#]+)[^)]*\),\1 (\2 in the source),g' "$1"/docs/*/*.md &&
+    cp -r "$root/README.md" "$root/docs" "$1/" && rm -r "$1/docs/internals" &&
+        sed -i -E 's,\[([^]]+)\]\(((tests|docs/internals)/[^)#]+|[A-Z]+\.md)[^)]*\),\1 (\2 in the source),g' "$1/README.md" &&
+        sed -i -E 's,\]\(\.\./internals/,](../../docs/internals/,g
+            s,\[([^]]+)\]\(\.\./\.\./([^)#]+)[^)]*\),\1 (\2 in the source),g' "$1"/docs/*/*.md &&
         sed 's| docs/| /usr/share/doc/ovirt-spm/docs/|' "$root/docker/alerts.yml" >"$1/examples/alerts.yml"
 }
 

@@ -58,7 +58,7 @@ make_debian() {
     printf 'path-exclude /usr/share/%s/*\n' doc man info locale lintian/overrides >"$base/etc/dpkg/dpkg.cfg.d/slim"
     echo force-unsafe-io >>"$base/etc/dpkg/dpkg.cfg.d/slim"
     read -ra wanted < <(tr -d '\\\n' <docker/Dockerfile | sed -E 's/.*ovirt-spm_\*\.deb([^&]*)&&.*/\1\n/')
-    fetch bookworm "$base/var/lib/dpkg/status" "$package" "${wanted[@]}"
+    fetch bookworm "$base/var/lib/dpkg/status" "$package" "${wanted[@]}" gcc libc6-dev
     mkdir "$base/srv/packages"
     for file in "$work"/bookworm/archives/*.deb; do
         cp "$file" "$base/srv/packages/$((++number)).deb"
@@ -80,6 +80,7 @@ make_sdk() {
 case $1 in
     nuget) echo 'global-packages: /usr/share/dotnet/nuget/' ;;
     publish)
+        [[ $2 != */native.csproj ]] || { echo "NU1101: this stand-in has no compiler"; exit 1; }
         while (($#)); do
             case $1 in
                 -o) mkdir -p "$2" && cp -a /usr/share/dotnet/ready/usr/lib/ovirt-spm/program/. "$2" ;;

@@ -2,7 +2,12 @@
 # Tests start the program thousands of times, also in emulated hosts, and each start compiles it anew. So their copies are compiled
 # ahead, as the package is. Sourced by tests/run.sh.
 #   precompile PROJECT...   where the SDK's compiler cannot be had, it says so and the tests run as they were built
+#   drop_stale_native       removes the native spm of an earlier build, which a benchmark would find
+#   prepare_native          makes the package's native spm for the tests in EndToEnd, and names it in SPM_NATIVE unless that is set
 : "${program:?is set by ./spm}" "${root:?}" "${state:?}" "${dotnet:?}"
+
+# shellcheck source=packaging/native/compile.sh
+source "$root/packaging/native/compile.sh"
 
 # compile_ahead BUILT OUTPUT
 compile_ahead() {
@@ -47,4 +52,26 @@ precompile() {
             fi
         done
     done
+}
+
+native_folder=$root/tests/EndToEnd/bin/Release/net10.0/native
+
+native_sum() { cat "${program%/*}"/*.dll "$root"/packaging/native/*.* | sha256sum; }
+
+drop_stale_native() {
+    [[ -f $native_folder/stamp && $(<"$native_folder/stamp") == "$(native_sum)" ]] || rm -rf "$native_folder"
+}
+
+prepare_native() {
+    [[ ! -v SPM_NATIVE ]] || return 0
+    if [[ ! -d $native_folder ]]; then
+        say "compiling the native spm, which takes minutes; SPM_NATIVE='' leaves it out"
+        compile_native "${program%/*}" "$(dpkg --print-architecture 2>/dev/null)" "$native_folder"
+        case $? in
+            0) native_sum >"$native_folder/stamp" ;;
+            2) return 0 ;;
+            *) return 1 ;;
+        esac
+    fi
+    export SPM_NATIVE=$native_folder/spm
 }

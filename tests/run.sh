@@ -160,6 +160,7 @@ start_job() {
     fi
     # OpenSSL would parse all of the system's CAs at each start of a node. Only the package's build needs them, for NuGet.
     [[ $suite == product || $explicit != off ]] || local -x SSL_CERT_FILE=/dev/null SSL_CERT_DIR=/nonexistent
+    among native "${tools_of[$suite]}" || local -x SPM_NATIVE=''
     # timeout stops the whole group, nodes and guests a test started included; pdeathsig does so when this script is killed.
     setpriv --pdeathsig TERM nice -n "$niceness" timeout -k 10 "$limit" "$(runner_of "${1#*.}")" -noColor -noLogo \
         -longRunning 60 -maxThreads "${classes_of[$suite]}" -explicit "$explicit" -xml "$state/tests/$1.xml" "${options[@]}" \
@@ -218,7 +219,7 @@ start_load() {
 
 # The default tier installs nothing and downloads nothing.
 prepare_jobs() {
-    local job needed=() starting=() compiling
+    local job needed=() starting=() compiling status=0
     for job in "${jobs[@]}"; do
         [[ $job == default.* ]] && continue
         read -ra needed <<<"${needed[*]} ${tools_of[${job%%.*}]}"
@@ -227,7 +228,12 @@ prepare_jobs() {
     precompile "${starting[@]}" &
     compiling=$!
     ((${#needed[@]} == 0)) || prepare_tools "${needed[@]}"
+    drop_stale_native
+    if among native "${needed[@]}"; then
+        prepare_native || status=1
+    fi
     wait "$compiling"
+    return "$status"
 }
 
 summarize() {
@@ -266,7 +272,7 @@ run_tests() {
         exit 1
     fi
     ((${#filters[@]} == 0)) || drop_empty_jobs
-    prepare_jobs
+    prepare_jobs || { echo "0 passed, 1 failed"; exit 1; }
 
     : >"$state/tests/skips" && : >"$state/tests/causes"
     ((${#jobs[@]} < 2)) || cores=$(idle_cores)

@@ -5,8 +5,8 @@
 #   say, die    a message; a message and the end
 # It gives:
 #   prepare_tools TOOL...  fetches those that are missing, names what could not be had, exports PATH and the variables below;
-#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi, nfs, agent or
-#                          uml (SPM_UML); soak:TOOL counts only if `explicit`, which tests/run.sh sets, is not off
+#                          a tool is a command of package_of, or sanlock, promtool, kernel (SPM_LAB), iscsi, nfs, agent,
+#                          cloud (SPM_CLOUD) or uml (SPM_UML); soak:TOOL counts only if `explicit`, which tests/run.sh sets, is not off
 #   prepare_kernel         after it: only that kernel; fails if there is none
 #   export_sanlock         exports SPM_SANLOCK and SPM_SANLOCK_LIB if sanlock is unpacked; fetches nothing
 tools=${state:?is set by ./spm, which sources this file}/tools
@@ -26,8 +26,9 @@ declare -A package_of=([qemu-system-x86_64]=qemu-system-x86 [qemu-img]=qemu-util
     [libvirtd]='libvirt-daemon libvirt-daemon-driver-qemu' [virsh]=libvirt-clients [virt-install]=virtinst [xorrisofs]=xorriso
     [json_xs]=libjson-xs-perl [perlcritic]=libperl-critic-perl [swtpm]=swtpm
     [corosync]=corosync [pacemakerd]='pacemaker resource-agents' [crm_mon]=pacemaker-cli-utils [chattr]=e2fsprogs
-    [swtpm_setup]='swtpm-tools ovmf' [sshd]=openssh-server [crm]=crmsh
-    [fence_ipmilan]=fence-agents [ipmitool]=ipmitool [ipmi_sim]=openipmi [parted]=parted [cryptsetup]=cryptsetup-bin)
+    [swtpm_setup]='swtpm-tools ovmf' [sshd]=openssh-server [crm]=crmsh [ansible-playbook]=ansible-core
+    [fence_ipmilan]=fence-agents [ipmitool]=ipmitool [ipmi_sim]=openipmi [parted]=parted [cryptsetup]=cryptsetup-bin
+    [debootstrap]=debootstrap [cloud-localds]=cloud-image-utils [mkfs.vfat]=dosfstools [mcopy]=mtools)
 # Debian 12 has these drivers in the daemon's package.
 grep -qs '^12' /etc/debian_version || package_of[libvirtd]+=' libvirt-daemon-driver-storage libvirt-daemon-driver-secret'
 
@@ -227,6 +228,21 @@ unpack_promtool() {
     [[ -x $temporary/promtool ]] && mv -T "$temporary" "$target"
 }
 
+# A cloud image of Debian with cloud-init, SSH and the guest agent. It has no boot loader, so its kernel lies beside it.
+unpack_cloud() {
+    local target=$tools/cloud temporary=$tools/cloud.$$ base=systemd-sysv,udev,dbus,ifupdown,linux-image-cloud-amd64
+    [[ -f $target/cloud.qcow2 ]] && return 0
+    rm -rf --one-file-system "$tools"/cloud.[0-9]*
+    mkdir -p "$temporary" && (cd "$temporary" &&
+        unshare --mount debootstrap --variant=minbase \
+            --include="$base,cloud-init,python3-cffi-backend,openssh-server,qemu-guest-agent" bookworm root &&
+        : >root/etc/machine-id && rm -rf root/etc/ssh/ssh_host_* root/var/cache/apt && echo '/dev/vda / ext4 rw 0 0' >root/etc/fstab &&
+        cp root/boot/vmlinuz-* vmlinuz && cp root/boot/initrd.img-* initrd && chmod a+r vmlinuz initrd &&
+        mkfs.ext4 -q -d root cloud.raw 2G && qemu-img convert -O qcow2 cloud.raw cloud.qcow2 &&
+        rm -rf --one-file-system root cloud.raw) || return 1
+    mv -T "$temporary" "$target"
+}
+
 # unpack NAME : what unpack_NAME unpacks, with fresh package lists if need be: they may be absent or older than the archive.
 unpack() {
     "unpack_$1" >"$tools/$1.log" 2>&1 && return 0
@@ -246,6 +262,7 @@ prepare_tools() {
     flock 6
 
     [[ $asked == *' kernel '* ]] && set -- "$@" xz
+    [[ $asked == *' cloud '* ]] && set -- "$@" debootstrap
     missing=$(missing_commands "$@")
     if [[ -n $missing ]] && on_debian && ((EUID == 0)); then
         packages=$(for command in $missing; do printf '%s\n' "${package_of[$command]}"; done | sort -u | tr '\n' ' ')
@@ -262,6 +279,7 @@ prepare_tools() {
         [[ $asked == *' promtool '* ]] && ! have promtool && unpack promtool && export PATH=$PATH:$tools/promtool
         [[ $asked == *' uml '* && -z ${SPM_UML:-} ]] && unpack uml
         [[ $asked == *' uml '* && -z ${SPM_UML:-} && -d $tools/uml ]] && export SPM_UML=$tools/uml
+        [[ $asked == *' cloud '* && -z ${SPM_CLOUD:-} ]] && unpack cloud && [[ -d $tools/cloud ]] && export SPM_CLOUD=$tools/cloud
         if [[ $asked == *' kernel '* && -z ${SPM_LAB:-} ]] && unpack lab; then
             export SPM_LAB=$tools/lab
             have xz && unpack vmlinux

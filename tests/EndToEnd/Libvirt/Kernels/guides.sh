@@ -44,12 +44,10 @@ watched() { await "$1" "spm guest list | grep -E '^$2 .*running'"; }
 tutorial_command() {
     local timeouts=''
     case $2 in
-        # The nodes have the tutorial's setting from their first start.
-        'apt '* | 'systemctl restart '*) ;;
+        'apt '*) ;;
         'spm init '* | 'spm join '*)
             [[ $2 == 'spm join '* ]] || timeouts='--io-timeout 10 --watchdog-timeout 0'
             on "$1" "$2 --yes --watchdog none --address 192.0.2.${1#host} $timeouts"
-            on "$1" "sed -i 's/^{/{\"restartGuests\": true,/' /etc/spm/node.json"
             on "$1" "SPM__WARMUP=false SPM__SLEEP=none spm node >>$1/node.log 2>&1 &"
             await "$1" 'curl -fs --unix-socket /run/spm/api.sock http://localhost/healthz'
             ;;

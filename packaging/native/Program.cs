@@ -1,0 +1,1 @@
+return await OvirtSpm.SpmNode.Cli.SpmCommand.RunAsync(args);
