@@ -4,7 +4,7 @@ using OvirtSpm.Lab.Hosts;
 
 namespace OvirtSpm.Lab;
 
-/// <summary>A domain of thin volumes that 099f00d wrote opens whole.</summary>
+/// <summary>A domain of thin volumes from before 1.0.0 opens whole.</summary>
 [Collection(nameof(SharedThin))]
 [Trait("suite", "lab-thin")]
 public class ReleasedThinTests(SharedThin shared)

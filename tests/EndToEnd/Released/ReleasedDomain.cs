@@ -8,7 +8,7 @@ namespace OvirtSpm.EndToEnd.Released;
 /// <summary>A domain as a release wrote it, on a LUN of its own, with what that release said of it. Gone with the test.</summary>
 sealed class ReleasedDomain : IDisposable
 {
-    static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Fixtures", "released");
+    static readonly string Folder = StoredData.Folder;
 
     readonly CliScratch files = new();
     readonly CliLun lun = CliLun.Of(0);

@@ -84,7 +84,8 @@ static partial class AnswerFacts
     [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|\w{6}(-\w{4}){5}-\w{6}|(disk|spm)-[\w-]{22}")]
     private static partial Regex Identifier();
 
-    [GeneratedRegex(@"\d{4}-\d\d-\d\d[T ][\d:.+]+Z?|\d{8}-\d{6}")]
+    /// <summary>A backup is named after its time, and gets a number if another one has begun in the same second.</summary>
+    [GeneratedRegex(@"\d{4}-\d\d-\d\d[T ][\d:.+]+Z?|\d{8}-\d{6}(-\d\b)?")]
     private static partial Regex Time();
 
     [GeneratedRegex("[0-9a-f]{8,}")]

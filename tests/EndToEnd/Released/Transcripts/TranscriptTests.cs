@@ -15,10 +15,10 @@ public sealed class TranscriptTests
     [Theory]
     [MemberData(nameof(All))]
     [Trait("suite", "product")]
-    public async Task A_transcript_is_answered_as_the_last_release_answered_it(string name)
+    public async Task A_transcript_is_answered_as_the_last_release_answered_it_and_by_the_native_program_alike(string name)
     {
         var transcript = new Transcript(name);
-        var answers = await RecordAsync(transcript);
+        var answers = await RecordAsync(transcript, Environment.GetEnvironmentVariable("SPM_TRANSCRIPT_PROGRAM") ?? CliSpm.Program);
         var kept = Path.Combine(Directory.CreateDirectory(Clone.At(".build/tests")).FullName, $"{name}.jsonl");
         await File.WriteAllLinesAsync(kept, answers.Select(answer => answer.ToJson()));
 
@@ -29,6 +29,13 @@ public sealed class TranscriptTests
         Assert.True(
             breaks is [], $"These answers break scripts of the last release; {kept} has them in full.\n{string.Join('\n', breaks)}");
         Assert.All(accepted, entry => Assert.True(differences.Exists(entry.Covers), "This difference is listed, but it does not occur."));
+
+        Assert.SkipWhen(CliSpm.Native is null, "no native spm");
+        var native = await RecordAsync(transcript, CliSpm.Native!);
+        Assert.Equal(transcript.Lines, native.Select(answer => answer.Line));
+        // The recording decides what is compared, because two runs also differ in what a node has noticed by then.
+        var ofNative = transcript.Compare(native);
+        Assert.True(ofNative.SequenceEqual(differences), $"The native program differs in these answers:\n{string.Join('\n', ofNative)}");
     }
 
     [Theory]
@@ -76,10 +83,14 @@ public sealed class TranscriptTests
     public void A_forecast_depends_on_the_machines_speed_and_is_not_compared(string then, string now) =>
         Assert.Equal(AnswerFacts.Of(new Answer("line", 0, then, "")), AnswerFacts.Of(new Answer("line", 0, now, "")));
 
-    static async Task<List<Answer>> RecordAsync(Transcript transcript)
+    [Fact]
+    public void A_second_backup_within_a_second_is_no_difference() => Assert.Equal(
+        AnswerFacts.Of(new Answer("line", 0, "in n/20270109-202616/db.qcow2", "")),
+        AnswerFacts.Of(new Answer("line", 0, "in n/20270109-202616-2/db.qcow2", "")));
+
+    static async Task<List<Answer>> RecordAsync(Transcript transcript, string program)
     {
         DemoTools.Need("qemu-system-x86_64", "qemu-img", "qemu-storage-daemon", "virsh", "curl", "jq");
-        var program = Environment.GetEnvironmentVariable("SPM_TRANSCRIPT_PROGRAM") ?? CliSpm.Program;
         using var scratch = new CliScratch();
         var folder = Directory.CreateDirectory(scratch.PathOf("host")).FullName;
         await using var machine = await SimulatedMachine.StartAsync("h1", folder);
