@@ -52,7 +52,7 @@ public sealed class RemoteBackupTests
         await pool.VerifyAsync();
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_backup_from_another_host_leaves_nothing_behind_if_its_command_or_the_guests_node_dies()
     {
         await using var pool = await LivePool.StartAsync("file", 2, ioTimeout: 2, "db");

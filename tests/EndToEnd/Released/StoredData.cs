@@ -32,6 +32,12 @@ sealed class StoredData(string release) : IDisposable
 
     public async Task<JsonElement> SpmAsync(string domain, params string[] words)
     {
+        if (File.Exists(domain))
+        {
+            var result = await CliSpm.RunAsync([.. words, "--domain", domain, "--json"]);
+            return JsonDocument.Parse(result.Succeeded().Output).RootElement;
+        }
+        // A command on a directory needs a process of its own anyway, and on btrfs it records its volumes on the host.
         var environment = new Dictionary<string, string> { ["SPM_KEPT"] = files.PathOf("kept") };
         using var spm = CliSpm.Start(environment, [.. words, "--domain", domain, "--json"]);
         var (output, errors) = (spm.StandardOutput.ReadToEndAsync(), spm.StandardError.ReadToEndAsync());
