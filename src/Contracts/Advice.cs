@@ -4,6 +4,9 @@ namespace OvirtSpm.Contracts;
 /// <remarks>Sources: virsh(1) and virt-xml(1) of Debian 12, and qemu-img(1) 7.2.</remarks>
 static class Advice
 {
+    /// <summary>For a volume that is active on a host. The volumes of an attached disk are deactivated when its guest stops.</summary>
+    public const string FreeVolume = "Stop the guest that uses it, or else deactivate it there.";
+
     /// <summary>Merges a running guest's external snapshot into the image directly below it.</summary>
     /// <remarks>
     /// Without --shallow, libvirt commits into the bottom of the chain, which may be a template. The file selects the disk instead of

@@ -101,7 +101,8 @@ sealed class VolumeLease
             $"the lease of volume {volume.Name} is held by {KnownHost.Label(id, membership.RecordOf(id, generation)?.Name ?? name)}";
         return outcome switch
         {
-            AcquireOutcome.OwnedByLiveHost live => Refusal.Conflict($"{Held(live.OwnerId, live.Generation, live.Name)}; deactivate it there first."),
+            AcquireOutcome.OwnedByLiveHost live =>
+                Refusal.Conflict($"{Held(live.OwnerId, live.Generation, live.Name)}. {Advice.FreeVolume}"),
             AcquireOutcome.OwnerMayLive maybe => Refusal.Conflict(
                 $"{Held(maybe.OwnerId, maybe.Generation, maybe.Name)}, which has not renewed its host id; "
                     + $"try again in {maybe.Remaining.TotalSeconds:0} s, when it can be confirmed dead."),

@@ -14,7 +14,8 @@ sealed record GuestLocation(DefinitionReply Guest, RegisteredGuest? Own, string?
 sealed class GuestLocator(DefinitionStore store, OtherDomains others)
 {
     public static Refusal NotRegistered(string guest, bool isDirect = false) => Refusal.NotFound(
-        $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests.")
+        $"no guest '{guest}' is registered{(isDirect ? " in this domain" : "")}. 'spm guest list --all' shows the guests. "
+        + "For one that only libvirt knows, use virsh, or run 'spm guest register' on its host.")
         .Because(GuestRequest.NotRegistered);
 
     /// <summary>Answers a request here if this domain has the guest, and otherwise has the node of its domain answer.</summary>

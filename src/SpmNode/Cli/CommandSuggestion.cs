@@ -10,10 +10,11 @@ static class CommandSuggestion
 {
     static readonly string[] sameMeaning =
     [
+        "stop shutdown poweroff destroy", "start resume boot poweron",
         "delete remove forget rm del destroy drop", "list ls", "info show get inspect describe status", "create add new make take",
         "resize grow extend expand enlarge", "clone copy cp duplicate", "revert restore rollback recover", "move migrate mv",
         "compact shrink sparsify trim", "protect lock", "unprotect unlock", "snapshot snap", "guest vm vms", "domain pool storage",
-        "events log logs", "cancel abort stop", "stop shutdown poweroff", "import upload", "export download", "verify check",
+        "events log logs", "cancel abort stop", "import upload", "export download", "verify check",
     ];
 
     /// <summary>The whole command tree. A command line that starts with a group was parsed with only that one.</summary>
@@ -25,7 +26,8 @@ static class CommandSuggestion
     {
         var word = typed.Trim().ToLowerInvariant();
         var here = group.Command.Subcommands.Where(one => !one.Hidden).Select(one => one.Name).ToList();
-        string[] words = [word, .. sameMeaning.Select(line => line.Split(' ')).FirstOrDefault(line => line.Contains(word)) ?? []];
+        var meanings = sameMeaning.Select(line => line.Split(' ')).Where(line => line.Contains(word));
+        string[] words = [word, .. meanings.SelectMany(line => line)];
         string? Elsewhere(string name) => string.Join("' or '", Verb.All(Root(group)).Where(verb => verb.Command.Name == name)
             .Select(verb => verb.Name).Take(2)) is { Length: > 0 } names ? names : null;
 

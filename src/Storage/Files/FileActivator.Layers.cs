@@ -42,7 +42,7 @@ sealed partial class FileActivator
                 await RefuseUsedAsync(there.File, entry, others);
                 if (use == LayerUse.Target && others.FirstOrDefault(user => !Superseded.IsDead(user)) is { } other)
                 {
-                    throw Refusal.Conflict($"volume {volume} is active on host id {other.HostId}; deactivate it there first.");
+                    throw Refusal.Conflict($"volume {volume} is active on host id {other.HostId}. {Advice.FreeVolume}");
                 }
             }
             var file = await ReadAsync(volume);

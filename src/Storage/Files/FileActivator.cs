@@ -271,7 +271,7 @@ sealed partial class FileActivator(FileDomain domain, Membership membership, Vol
                 var name = KnownHost.Label(other.HostId, (await membership.ReadRecordAsync(other.HostId))?.Name);
                 throw Refusal.Conflict(other.Use == VolumeUse.Work
                     ? $"volume {volume.Info.Name} is being copied or changed by {name}; try again when its task in 'spm task list' is done."
-                    : isAlive ? $"volume {volume.Info.Name} is active for writing on {name}; deactivate it there first."
+                    : isAlive ? $"volume {volume.Info.Name} is active for writing on {name}. {Advice.FreeVolume}"
                     : $"volume {volume.Info.Name} was active on {name}, and its file is still open there. Once that host is down, "
                         + "the server releases the file within its lease time, usually 90 s.");
             }

@@ -257,7 +257,7 @@ sealed class FileWork(FileTerm term, FileSpace space, VolumeUses uses, Membershi
         {
             if (membership.Keeper?.Hosts.Find(user.HostId) is { State: HostState.Live or HostState.Unknown or HostState.Unreadable } host && host.Generation == user.Generation)
             {
-                throw Refusal.Conflict($"volume {volume.Name} is active on {await NameAsync(user.HostId)}; deactivate it there first.");
+                throw Refusal.Conflict($"volume {volume.Name} is active on {await NameAsync(user.HostId)}. {Advice.FreeVolume}");
             }
         }
     }

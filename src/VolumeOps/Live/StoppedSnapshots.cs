@@ -59,7 +59,8 @@ sealed class StoppedSnapshots(
         if (await work.UsersAsync(disk) is [_, ..] users)
         {
             throw Refusal.Blocked(
-                $"volume {disk.Name} cannot be reverted while it is active. Shut its guest down first, then run 'spm volume deactivate'.",
+                $"volume {disk.Name} cannot be reverted while it is active. Shut its guest down first. "
+                + "If no guest uses it, run 'spm volume deactivate'.",
                 users);
         }
         if (newer.Find(layer => work.ChildrenOf(layer).Count > 1) is { } shared)

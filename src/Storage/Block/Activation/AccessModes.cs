@@ -95,7 +95,7 @@ sealed class AccessModes(
         if (users.Where(user => user.Host != maps.HostId && (alone || user.Use != SlotUse.ReadOnly)).ToList() is [var other, ..])
         {
             var name = KnownHost.Label(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
-            throw Refusal.Conflict($"volume {there.Volume} is active on {name}; deactivate it there first.");
+            throw Refusal.Conflict($"volume {there.Volume} is active on {name}. {Advice.FreeVolume}");
         }
     }
 

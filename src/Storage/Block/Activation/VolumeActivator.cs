@@ -133,7 +133,7 @@ sealed class VolumeActivator
                 var name = KnownHost.Label(other.Host, (await membership.ReadRecordAsync(other.Host))?.Name);
                 throw Refusal.Blocked(other.Use == SlotUse.Unreadable
                     ? $"the activation map of {name} cannot be read, so volume {volume.Name} is assumed to be active there."
-                    : $"volume {volume.Name} is active for writing on {name}; deactivate it there first. {VolumeUsers.IfDead(other.Host)}",
+                    : $"volume {volume.Name} is active for writing on {name}. {Advice.FreeVolume} {VolumeUsers.IfDead(other.Host)}",
                     SlotUser.Fenceable(others));
             }
             var view = await LunReader.SettledViewAsync(domain, clock, volume.Name);

@@ -10,7 +10,7 @@ static class VolumeUsers
         SlotUse.Unreadable => $"counts as in use, because the activation map of {name} cannot be read.",
         SlotUse.Working => $"is active on {name} for an operation; try again when its task in 'spm task list' is done. "
             + $"{IfDead(user.Host)}",
-        _ => $"is active on {name}; deactivate it there first. {IfDead(user.Host)}",
+        _ => $"is active on {name}. {Advice.FreeVolume} {IfDead(user.Host)}",
     };
 
     /// <summary>R11: the entries of a dead host stay until it returns, is fenced or is confirmed dead.</summary>
