@@ -9,19 +9,26 @@ static class RestartTimeCheck
 {
     const string Place = "restarts";
 
-    public static async Task<IReadOnlyList<Finding>> RunAsync(NodeOptions options, NodeClient node)
+    public static async Task<IReadOnlyList<Finding>> RunAsync(NodeOptions options, NodeClient node) =>
+        await EstimateAsync(options, node) is { } times ? [WithOwnSetting(times, options.RestartGuests)] : [];
+
+    /// <summary>The times hold only if a host restarts guests, which none does in a pool whose first host has joined it.</summary>
+    public static Finding WithOwnSetting(Finding times, bool restartsGuests) => restartsGuests ? times
+        : Finding.Fine(Place, $"{times.Text}. Only hosts with \"restartGuests\": true restart guests, and this host lacks that setting");
+
+    static async Task<Finding?> EstimateAsync(NodeOptions options, NodeClient node)
     {
         // PoolCheck reports an unreachable node.
         var domain = await Refusal.OrNullAsync(() => node.AskAsync(new GetDomainRequest()));
         if (domain?.Kind == "block")
         {
-            return HasAgents(options) is { } canFence ? [OnLun(domain.IoTimeoutSeconds, canFence, options.SeparateNetworks)] : [];
+            return HasAgents(options) is { } canFence ? OnLun(domain.IoTimeoutSeconds, canFence, options.SeparateNetworks) : null;
         }
         if (domain?.Kind == "file" && Directory.Exists(domain.Lun) && ShareMount.Of(domain.Lun).ReadLeaseSeconds() is { } lease)
         {
-            return [OnNfs(domain.Lun, domain.IoTimeoutSeconds, domain.WatchdogTimeoutSeconds, lease)];
+            return OnNfs(domain.Lun, domain.IoTimeoutSeconds, domain.WatchdogTimeoutSeconds, lease);
         }
-        return [];
+        return null;
     }
 
     public static Finding OnLun(int ioSeconds, bool canFence, bool hasSeparateNetworks)

@@ -13,6 +13,12 @@ public sealed class RestartTimeCheckTests
         Assert.Matches(pattern, RestartTimeCheck.OnLun(10, canFence, isSeparate).Text);
 
     [Theory]
+    [InlineData(true, "because its networks are separate$")]
+    [InlineData(false, "\"restartGuests\": true restart guests, and this host lacks that setting$")]
+    public void The_doctor_says_if_this_host_restarts_no_guests(bool restartsGuests, string pattern) =>
+        Assert.Matches(pattern, RestartTimeCheck.WithOwnSetting(RestartTimeCheck.OnLun(10, true, true), restartsGuests).Text);
+
+    [Theory]
     [InlineData(2, 20, "about 32 s after a power cut or a hang$")]
     [InlineData(10, 20, "about 104 s .* to 32 s, stop all nodes and run 'spm domain set --domain /srv/nas --io-timeout 2'$")]
     [InlineData(9, 90, "about 102 s .* to 32 s, lower the server's lease time from 90 s to 20 s, then stop all nodes")]
