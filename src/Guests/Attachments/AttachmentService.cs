@@ -67,6 +67,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
         IReadOnlyList<Guid> ids, bool toWrite, IReadOnlyList<VolumeInfo>? justRead = null)
     {
         HashSet<int> tried = [];
+        VolumeInfo? marked = null;
         for (var began = host.Clock.GetTimestamp(); ; await host.PauseAsync(TimeSpan.FromMilliseconds(200)))
         {
             var busy = tasks.Running.SelectMany(task => task.Images).ToList();
@@ -74,7 +75,7 @@ sealed class AttachmentService(LiveHost host, GuestTasks tasks, AttachmentList l
             justRead = null;
             var images = ids.Select(DiskMap.Of(all).FindAddress).OfType<VolumeInfo>()
                 .Select(volume => volume.Slot?.Image ?? default).Concat(ids).ToList();
-            var marked = all.FirstOrDefault(volume => volume.Mark is not null && images.Contains(volume.Slot!.Image));
+            marked = LiveMarks.FindOpen(all, images, marked);
             if (marked is null && !busy.Exists(images.Contains))
             {
                 return all;

@@ -22,6 +22,12 @@ static class LiveMarks
             "the task is waiting for. If that host has failed, 'spm host fence' or 'spm host confirm-dead' lets the SPM finish it",
     };
 
+    /// <summary>A volume of these images whose operation is not over. In a directory, its deletion removes the mark first.</summary>
+    /// <param name="former">What the caller's previous reading has found.</param>
+    public static VolumeInfo? FindOpen(IReadOnlyList<VolumeInfo> all, List<Guid> images, VolumeInfo? former) =>
+        all.FirstOrDefault(volume => volume.Mark is not null && images.Contains(volume.Slot!.Image))
+        ?? all.FirstOrDefault(volume => volume.Slot is null && volume.Uuid == former?.Uuid);
+
     /// <summary>The volumes that a guest may write for as long as the operation is open, the uppermost first.</summary>
     public static IReadOnlyList<VolumeInfo> Involved(VolumeInfo marked, IReadOnlyList<VolumeInfo> all)
     {
