@@ -7,7 +7,7 @@ static class DiskPeek
     {
         var all = await host.Volumes.ReadAsync();
         var top = all.FirstOrDefault(volume => volume.Name == reference) ?? throw Refusal.NotFound($"volume {reference} was not found.");
-        var chain = GuestDisk.Chain(top, uuid => all.FirstOrDefault(volume => volume.Uuid == uuid));
+        var chain = GuestDisk.Chain(top, all);
         await using var disk = await (host.Images ?? throw Refusal.Unsupported("this node cannot read images.")).PeekAsync(chain);
         var start = new byte[Math.Min(disk.SizeBytes, DefinitionStep.Peek.MostBytes)];
         await disk.ReadAsync(0, start, host.Ending);

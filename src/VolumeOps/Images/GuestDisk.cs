@@ -24,14 +24,19 @@ static class GuestDisk
             throw Refusal.Conflict($"volume {volume.Name} is a read-only template. Create a disk from it with "
                 + $"'spm disk create NAME --template {volume.Name}'.");
         }
+        if (readOnly)
+        {
+            return volume;
+        }
+        var children = ImageChain.ChildrenOf(volume.Uuid, all);
         // In a directory, the layer that a merge deletes loses its metadata file, and so its mark, a moment before its data file.
-        if (!readOnly && !volume.Slot!.IsSnapshot() && ImageChain.ChildrenOf(volume.Uuid, all) is [{ Slot: null } remains])
+        if (!volume.Slot!.IsSnapshot() && children is [{ Slot: null } remains])
         {
             throw Refusal.Conflict($"volume {volume.Name} may be the parent of {remains.Name}, which has no valid metadata. If that one is "
                 + "being deleted, try again. Otherwise, 'spm domain check' shows what is wrong.").Because(LiveMarks.Busy);
         }
         // A parent must stay read-only, because writes to it would show through in all its children.
-        return !readOnly && ImageChain.ChildrenOf(volume.Uuid, all) is [var child, ..]
+        return children is [var child, ..]
             ? throw Refusal.Conflict($"volume {volume.Name} is the parent of {child.Name}, which would see every write; activate {child.Name} instead.")
             : volume;
     }
